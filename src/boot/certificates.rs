@@ -7,7 +7,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use hellojohn_cluster::{ControlPlane, PeerPem};
-use hellojohn_config::cluster::{RaftTls, Security};
+use hellojohn_config::sections::cluster::{RaftTls, Security};
 use hellojohn_config::value::pem::Pem;
 use hellojohn_config::{Config, Secret};
 use hellojohn_control::Timestamp;

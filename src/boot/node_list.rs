@@ -7,7 +7,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use hellojohn_cluster::ControlPlane;
-use hellojohn_config::cluster::NodeName;
+use hellojohn_config::sections::cluster::NodeName;
 use hellojohn_config::{Config, ConfigErrors};
 use hellojohn_http::server::error::leader::LeaderRedirects;
 

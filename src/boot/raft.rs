@@ -4,7 +4,7 @@ use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, TcpListener};
 use std::sync::Arc;
 
 use hellojohn_config::Config;
-use hellojohn_config::cluster::{EmbeddedCluster, RaftTls, Security};
+use hellojohn_config::sections::cluster::{EmbeddedCluster, RaftTls, Security};
 use hellojohn_config::value::net::ListenAddr;
 use hellojohn_config::value::url::BaseUrl;
 use hellojohn_control::{Issuer, Timestamp};

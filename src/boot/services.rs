@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use hellojohn_cluster::{ControlPlane, Sealing};
 use hellojohn_config::Config;
-use hellojohn_config::cluster::WriteMode;
+use hellojohn_config::sections::cluster::WriteMode;
 use hellojohn_connectors::mail::{SmtpClient, Templates};
 use hellojohn_connectors::outbound::OutboundClient;
 use hellojohn_connectors::providers::ClientMetadataCache;

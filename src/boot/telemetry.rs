@@ -5,7 +5,7 @@
 use std::fmt;
 use std::io::IsTerminal as _;
 
-use hellojohn_config::observability::LogLevel;
+use hellojohn_config::sections::observability::LogLevel;
 use hellojohn_config::{LogFormat, ObservabilityConfig};
 use tracing::{Metadata, Subscriber};
 use tracing_subscriber::filter::{FilterExt as _, LevelFilter, dynamic_filter_fn};

@@ -11,7 +11,7 @@ use std::sync::Arc;
 use clap::{Args, Subcommand};
 use hellojohn_api::operations::health::{GetReadiness, Readiness};
 use hellojohn_client::{AllowedHosts, ApiClient, RetryLimits};
-use hellojohn_config::cluster::parse_leader_redirects;
+use hellojohn_config::sections::cluster::parse_leader_redirects;
 use hellojohn_config::value::url::BaseUrl;
 use serde_json::{Value, json};
 

@@ -4,22 +4,22 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::path::PathBuf;
 
-use super::backup::BackupConfig;
-use super::cluster::ClusterSettings;
 use super::error::{ConfigError, ConfigErrors, ErrorKind, Warning};
-use super::grpc::GrpcConfig;
 use super::layers::{Flag, Resolved, Source};
-use super::pictures::PicturesConfig;
-use super::s3::{AwsVariables, S3Credentials};
 use super::section_reader::SectionReader;
 use super::setting::ShownSetting;
-use super::traces::TraceExport;
 use super::{
     AdminConfig, Argon2Config, AuditConfig, AuthConfig, CacheConfig, ClusterConfig, ConsoleConfig,
     ControlPlaneConfig, EmailConfig, FlagsConfig, HttpConfig, JwtConfig, KeysConfig, OAuthConfig,
     ObservabilityConfig, PasswordConfig, RateConfig, RegisterConfig, ServerConfig, SmtpConfig, SocialConfig,
     StorageConfig, dotenv, table, yaml,
 };
+use crate::sections::backup::BackupConfig;
+use crate::sections::cluster::ClusterSettings;
+use crate::sections::grpc::GrpcConfig;
+use crate::sections::pictures::PicturesConfig;
+use crate::sections::s3::{AwsVariables, S3Credentials};
+use crate::sections::traces::TraceExport;
 
 /// A file that was read, by the name the operator knows it under.
 #[derive(Clone)]
@@ -265,8 +265,9 @@ fn read(intake: &mut SectionReader<'_>) -> Option<Config> {
     let observability = ObservabilityConfig::read(intake);
     let flags = FlagsConfig::read(intake);
 
-    let embedded =
-        cluster.as_ref().is_some_and(|settings| settings.mode == super::cluster::ClusterMode::Embedded);
+    let embedded = cluster
+        .as_ref()
+        .is_some_and(|settings| settings.mode == crate::sections::cluster::ClusterMode::Embedded);
     let cluster = cluster.and_then(|settings| ClusterConfig::check(settings, intake));
     if let Some(server) = &server {
         server.validate(intake);

@@ -2,16 +2,16 @@
 
 use hellojohn_domain::values::suggest;
 
-use super::backup::BackupConfig;
-use super::cluster::ClusterSettings;
-use super::grpc::GrpcConfig;
-use super::pictures::PicturesConfig;
 use super::setting::Setting;
 use super::{
     AdminConfig, Argon2Config, AuditConfig, AuthConfig, CacheConfig, ConsoleConfig, ControlPlaneConfig,
     EmailConfig, FlagsConfig, HttpConfig, JwtConfig, KeysConfig, OAuthConfig, ObservabilityConfig,
     PasswordConfig, RateConfig, RegisterConfig, ServerConfig, SmtpConfig, SocialConfig, StorageConfig,
 };
+use crate::sections::backup::BackupConfig;
+use crate::sections::cluster::ClusterSettings;
+use crate::sections::grpc::GrpcConfig;
+use crate::sections::pictures::PicturesConfig;
 
 /// Title of a section in the example file and the reference, and its settings.
 pub(super) const SECTIONS: &[(&str, &[Setting])] = &[

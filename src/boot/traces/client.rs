@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use arc_swap::ArcSwapOption;
 use async_trait::async_trait;
 use hellojohn_config::Secret;
-use hellojohn_config::traces::TraceExport;
+use hellojohn_config::sections::traces::TraceExport;
 use hellojohn_connectors::outbound::Egress;
 use opentelemetry_http::{Bytes, HttpClient, HttpError, Request, Response};
 use opentelemetry_proto::tonic::collector::trace::v1::ExportTraceServiceResponse;

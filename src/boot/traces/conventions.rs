@@ -1,6 +1,6 @@
 //! Which requests are traced, and what their spans are called in OpenTelemetry's semantic conventions.
 
-use hellojohn_config::traces::TraceSampling;
+use hellojohn_config::sections::traces::TraceSampling;
 use opentelemetry::trace::{Link, SpanKind, Status, TraceContextExt as _};
 use opentelemetry::{Context, KeyValue, TraceId, Value};
 use opentelemetry_sdk::trace::{Sampler, SamplingResult, ShouldSample, SpanData};

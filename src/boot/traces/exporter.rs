@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use hellojohn_config::traces::TraceExport;
+use hellojohn_config::sections::traces::TraceExport;
 use hellojohn_connectors::outbound::Egress;
 use opentelemetry_otlp::{Protocol, RetryPolicy, WithExportConfig as _, WithHttpConfig as _};
 use opentelemetry_sdk::Resource;

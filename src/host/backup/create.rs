@@ -11,7 +11,7 @@ use hellojohn_cli::runtime::block_on;
 use hellojohn_cli::terminal::pairs;
 use hellojohn_cluster::offline::Archive;
 use hellojohn_config::Config;
-use hellojohn_config::backup::BackupLocation;
+use hellojohn_config::sections::backup::BackupLocation;
 use hellojohn_domain::runtime::rng;
 use serde_json::json;
 

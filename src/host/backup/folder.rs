@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 
 use hellojohn_cli::context::CommandContext;
 use hellojohn_cli::error::{CommandError, ExitKind};
-use hellojohn_config::backup::BackupLocation;
+use hellojohn_config::sections::backup::BackupLocation;
 use hellojohn_config::{BackupConfig, Config};
 use hellojohn_connectors::outbound::{BucketUpload, S3Bucket, S3Error};
 use hellojohn_control::Timestamp;

@@ -9,7 +9,7 @@ use hellojohn_cli::error::{CommandError, ExitKind};
 use hellojohn_cli::terminal::pairs;
 use hellojohn_cluster::offline::Archive;
 use hellojohn_config::Config;
-use hellojohn_config::backup::BackupLocation;
+use hellojohn_config::sections::backup::BackupLocation;
 use serde_json::{Value, json};
 use tempfile::TempDir;
 

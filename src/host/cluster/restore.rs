@@ -6,7 +6,7 @@ use clap::Args;
 use hellojohn_cli::context::CommandContext;
 use hellojohn_cli::error::{CommandError, ExitKind};
 use hellojohn_cluster::offline::{Archive, Disk, restore};
-use hellojohn_config::cluster::NodeName;
+use hellojohn_config::sections::cluster::NodeName;
 use hellojohn_domain::runtime::rng;
 use serde_json::json;
 

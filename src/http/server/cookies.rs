@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use axum::http::{HeaderMap, HeaderValue, header};
-use hellojohn_config::auth::DEVICE_COOKIE;
+use hellojohn_config::sections::auth::DEVICE_COOKIE;
 use hellojohn_config::{Config, SameSite};
 use hellojohn_control::Slug;
 use hellojohn_crypto::cookie_tokens::CookieTokens;

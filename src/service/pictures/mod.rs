@@ -12,7 +12,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use hellojohn_config::Config;
-use hellojohn_config::pictures::PictureStore;
+use hellojohn_config::sections::pictures::PictureStore;
 use hellojohn_connectors::outbound::{S3Bucket, S3Error};
 use hellojohn_control::Slug;
 use hellojohn_control::documents::Tenant;

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use hellojohn_config::Secret;
-use hellojohn_config::s3::{AwsVariables, S3Credentials};
+use hellojohn_config::sections::s3::{AwsVariables, S3Credentials};
 use object_store::aws::{AmazonS3Builder, AmazonS3ConfigKey as Key, AwsCredential};
 use object_store::{RetryConfig, StaticCredentialProvider};
 

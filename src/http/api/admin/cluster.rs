@@ -9,7 +9,7 @@ use hellojohn_api::operations::cluster::{
     RaisedFormat, RemoveMember, StepDown, StepDownRequest, StepDownResponse,
 };
 use hellojohn_cluster::{Handover, MemberStatus};
-use hellojohn_config::cluster::NodeName;
+use hellojohn_config::sections::cluster::NodeName;
 use hellojohn_service::audit::Administrator;
 use hellojohn_service::control_plane::ControlPlaneService;
 use hellojohn_service::user_store::UserStores;

@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use arc_swap::ArcSwap;
 use hellojohn_config::ClusterConfig;
-use hellojohn_config::cluster::WriteMode;
+use hellojohn_config::sections::cluster::WriteMode;
 use hellojohn_config::value::url::BaseUrl;
 use percent_encoding::percent_decode_str;
 

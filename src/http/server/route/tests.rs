@@ -2,7 +2,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use hellojohn_config::cluster::WriteMode;
+use hellojohn_config::sections::cluster::WriteMode;
 use hellojohn_config::value::url::BaseUrl;
 use hellojohn_service::WriteCondition;
 

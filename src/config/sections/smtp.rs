@@ -3,13 +3,13 @@
 use hellojohn_control::documents::SmtpTls;
 use hellojohn_domain::delivery::sender::Sender;
 
-use super::secret::Secret;
-use super::section_reader::SectionReader;
-use super::setting::{RawValue, section};
-use super::value::net::Host;
-use super::value::pem::{self, Pem};
-use super::value::url::{BaseUrl, base_url};
-use super::value::{Invalid, quoted, whole};
+use crate::secret::Secret;
+use crate::section_reader::SectionReader;
+use crate::setting::{RawValue, section};
+use crate::value::net::Host;
+use crate::value::pem::{self, Pem};
+use crate::value::url::{BaseUrl, base_url};
+use crate::value::{Invalid, quoted, whole};
 
 /// Longest user name or password.
 const MAX_LOGIN: usize = 1_024;
@@ -54,7 +54,7 @@ section! {
 
 impl SmtpConfig {
     /// `users` is true when the node has a user database.
-    pub(super) fn validate(&self, users: bool, intake: &mut SectionReader<'_>) {
+    pub(crate) fn validate(&self, users: bool, intake: &mut SectionReader<'_>) {
         let Some(host) = &self.host else {
             if users {
                 intake.warn(
@@ -114,7 +114,7 @@ fn login_name(raw: &RawValue) -> Result<String, Invalid> {
     Ok(text.to_owned())
 }
 
-pub(super) fn password(raw: &RawValue) -> Result<Secret, Invalid> {
+pub(crate) fn password(raw: &RawValue) -> Result<Secret, Invalid> {
     let text = raw.text()?;
     if text.len() > MAX_LOGIN || text.chars().any(char::is_control) {
         return Err(Invalid::new("is too long or holds control characters", "give the server's password"));

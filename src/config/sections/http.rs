@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
-use super::section_reader::SectionReader;
-use super::setting::section;
-use super::value::{bytes, duration, whole};
+use crate::section_reader::SectionReader;
+use crate::setting::section;
+use crate::value::{bytes, duration, whole};
 
 const SECOND: Duration = Duration::from_secs(1);
 const MINUTE: Duration = Duration::from_secs(60);
@@ -40,7 +40,7 @@ section! {
 
 impl HttpConfig {
     /// `write_timeout` is how long a control-plane write may take before it is answered.
-    pub(super) fn validate(&self, write_timeout: Duration, intake: &mut SectionReader<'_>) {
+    pub(crate) fn validate(&self, write_timeout: Duration, intake: &mut SectionReader<'_>) {
         if self.request_timeout <= write_timeout {
             intake.conflict(
                 &["http.request_timeout", "cluster.write_timeout_ms"],

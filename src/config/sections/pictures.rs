@@ -1,11 +1,11 @@
 //! `pictures`: uploaded pictures of users and logos of tenants.
 
 use super::s3::{S3Credentials, credentials_source};
-use super::secret::Secret;
-use super::section_reader::SectionReader;
-use super::setting::{RawValue, section};
-use super::value::url::{BaseUrl, base_url};
-use super::value::{Invalid, quoted, switch, whole};
+use crate::secret::Secret;
+use crate::section_reader::SectionReader;
+use crate::setting::{RawValue, section};
+use crate::value::url::{BaseUrl, base_url};
+use crate::value::{Invalid, quoted, switch, whole};
 
 /// Where new pictures are kept.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -44,7 +44,7 @@ section! {
 }
 
 impl PicturesConfig {
-    pub(super) fn validate(&self, intake: &mut SectionReader<'_>) {
+    pub(crate) fn validate(&self, intake: &mut SectionReader<'_>) {
         let uses_platform = matches!(self.s3_credentials, S3Credentials::Platform(_));
         let parts = [
             ("pictures.s3_endpoint", self.s3_endpoint.is_some()),

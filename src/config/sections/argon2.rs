@@ -1,8 +1,8 @@
 //! `argon2`: cost of password hashing.
 
-use super::section_reader::SectionReader;
-use super::setting::section;
-use super::value::whole;
+use crate::section_reader::SectionReader;
+use crate::setting::section;
+use crate::value::whole;
 
 /// Least memory that OWASP's password storage cheat sheet gives for Argon2id, in KiB.
 const OWASP_MEMORY_KIB: u32 = 19_456;
@@ -20,7 +20,7 @@ section! {
 }
 
 impl Argon2Config {
-    pub(super) fn validate(&self, intake: &mut SectionReader<'_>) {
+    pub(crate) fn validate(&self, intake: &mut SectionReader<'_>) {
         // RFC 9106 §3.1: at least eight blocks of 1 KiB for each lane.
         if self.memory_kib < 8 * self.parallelism {
             intake.conflict(

@@ -3,16 +3,16 @@
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 
-use super::layers::Resolved;
-use super::secret::Secret;
-use super::section_reader::SectionReader;
-use super::setting::section;
 use super::smtp::password;
-use super::value::egress::{self, DirectTarget};
-use super::value::net::{self, HostPort, ListenAddr, Network};
-use super::value::pem::{self, Pem};
-use super::value::url::{self, BaseUrl};
-use super::value::{existing_directory, switch};
+use crate::layers::Resolved;
+use crate::secret::Secret;
+use crate::section_reader::SectionReader;
+use crate::setting::section;
+use crate::value::egress::{self, DirectTarget};
+use crate::value::net::{self, HostPort, ListenAddr, Network};
+use crate::value::pem::{self, Pem};
+use crate::value::url::{self, BaseUrl};
+use crate::value::{existing_directory, switch};
 
 section! {
     /// The public listener.
@@ -79,12 +79,12 @@ impl ServerConfig {
 
     /// Whether there must be a proxy that `trusted_proxies` does not name: the public URL is https, and the listener
     /// is not.
-    pub(super) fn lacks_trusted_proxy(&self) -> bool {
+    pub(crate) fn lacks_trusted_proxy(&self) -> bool {
         self.public_url.is_https() && self.tls().is_none() && self.trusted_proxies.is_empty()
     }
 
     /// Warns of settings that suggest an egress proxy while the node uses none.
-    pub(super) fn warn_of_missing_proxy(
+    pub(crate) fn warn_of_missing_proxy(
         &self,
         variables: &BTreeMap<String, String>,
         resolved: &mut Resolved,
@@ -103,7 +103,7 @@ impl ServerConfig {
         }
     }
 
-    pub(super) fn validate(&self, intake: &mut SectionReader<'_>) {
+    pub(crate) fn validate(&self, intake: &mut SectionReader<'_>) {
         const KEYS: [&str; 2] = ["server.tls_cert_file", "server.tls_key_file"];
         if self.tls_cert_file.is_some() != self.tls_key_file.is_some() {
             intake.conflict(

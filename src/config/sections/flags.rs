@@ -1,8 +1,8 @@
 //! `flags`: switches.
 
-use super::section_reader::SectionReader;
-use super::setting::section;
-use super::value::switch;
+use crate::section_reader::SectionReader;
+use crate::setting::section;
+use crate::value::switch;
 
 section! {
     /// Switches.
@@ -15,7 +15,7 @@ section! {
 }
 
 impl FlagsConfig {
-    pub(super) fn validate(&self, intake: &mut SectionReader<'_>) {
+    pub(crate) fn validate(&self, intake: &mut SectionReader<'_>) {
         if self.allow_dev_shutdown {
             intake.warn(
                 "flags.allow_dev_shutdown",

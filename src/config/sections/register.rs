@@ -1,8 +1,8 @@
 //! `register`: self-registration of users.
 
-use super::section_reader::SectionReader;
-use super::setting::section;
-use super::value::switch;
+use crate::section_reader::SectionReader;
+use crate::setting::section;
+use crate::value::switch;
 
 section! {
     /// Self-registration.
@@ -16,7 +16,7 @@ section! {
 }
 
 impl RegisterConfig {
-    pub(super) fn validate(&self, mail_server: bool, intake: &mut SectionReader<'_>) {
+    pub(crate) fn validate(&self, mail_server: bool, intake: &mut SectionReader<'_>) {
         if self.enumeration_safe && self.auto_login {
             intake.conflict(
                 &["register.auto_login", "register.enumeration_safe"],

@@ -18,11 +18,11 @@ pub use security::{RaftTls, Security};
 pub use settings::ClusterSettings;
 pub use timers::Timers;
 
-use super::section_reader::SectionReader;
-use super::setting::RawValue;
-use super::value::net::{HostPort, ListenAddr};
-use super::value::url::{BaseUrl, HostPattern};
-use super::value::{Invalid, quoted};
+use crate::section_reader::SectionReader;
+use crate::setting::RawValue;
+use crate::value::net::{HostPort, ListenAddr};
+use crate::value::url::{BaseUrl, HostPattern};
+use crate::value::{Invalid, quoted};
 
 /// Whether this node is a member of a cluster.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -105,7 +105,7 @@ impl ClusterConfig {
     }
 
     /// Checks the settings together; `None` when a problem was reported.
-    pub(super) fn check(settings: ClusterSettings, intake: &mut SectionReader<'_>) -> Option<Self> {
+    pub(crate) fn check(settings: ClusterSettings, intake: &mut SectionReader<'_>) -> Option<Self> {
         let timers = Timers::check(&settings, intake);
         let embedded = match settings.mode {
             ClusterMode::Off => {

@@ -2,11 +2,11 @@
 
 use std::path::PathBuf;
 
-use super::layers::Resolved;
-use super::section_reader::SectionReader;
-use super::setting::section;
-use super::value::url::{self, BaseUrl};
-use super::value::{existing_directory, switch};
+use crate::layers::Resolved;
+use crate::section_reader::SectionReader;
+use crate::setting::section;
+use crate::value::url::{self, BaseUrl};
+use crate::value::{existing_directory, switch};
 
 section! {
     /// Emails to users.
@@ -27,7 +27,7 @@ section! {
 impl EmailConfig {
     /// Links that change passwords must not be in the logs of a real installation, so an https issuer switches this
     /// off.
-    pub(super) fn validate(&mut self, issuer: &BaseUrl, intake: &mut SectionReader<'_>) {
+    pub(crate) fn validate(&mut self, issuer: &BaseUrl, intake: &mut SectionReader<'_>) {
         if self.debug_links {
             if issuer.is_https() {
                 self.debug_links = false;

@@ -9,11 +9,11 @@ use std::time::Duration;
 use percent_encoding::percent_decode_str;
 use url::Url;
 
-use super::layers::Resolved;
 use super::observability::{ObservabilityConfig, TraceCollector, headers};
-use super::secret::Secret;
-use super::setting::RawValue;
-use super::value::{Invalid, quoted, whole};
+use crate::layers::Resolved;
+use crate::secret::Secret;
+use crate::setting::RawValue;
+use crate::value::{Invalid, quoted, whole};
 
 const PATH: &str = "/v1/traces";
 const DEFAULT_ENDPOINT: &str = "http://localhost:4318";
@@ -57,7 +57,7 @@ pub struct TraceSampling {
 
 impl TraceExport {
     /// `None` when traces are off. `resolved` receives the warnings.
-    pub(super) fn resolve(
+    pub(crate) fn resolve(
         settings: &ObservabilityConfig,
         variables: &BTreeMap<String, String>,
         resolved: &mut Resolved,

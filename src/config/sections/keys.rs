@@ -6,11 +6,11 @@ use hmac::{Hmac, KeyInit as _, Mac as _};
 use sha2::Sha256;
 use zeroize::Zeroizing;
 
-use super::layers::Resolved;
-use super::secret::{Secret, SecretKey};
-use super::section_reader::SectionReader;
-use super::setting::{RawValue, section};
-use super::value::Invalid;
+use crate::layers::Resolved;
+use crate::secret::{Secret, SecretKey};
+use crate::section_reader::SectionReader;
+use crate::setting::{RawValue, section};
+use crate::value::Invalid;
 
 /// Fewest bytes of the signing master key.
 const MIN_SIGNING_KEY: usize = 32;
@@ -55,7 +55,7 @@ impl KeysConfig {
         (Zeroizing::new(*primary), secondary.map(|key| Zeroizing::new(*key.expose())))
     }
 
-    pub(super) fn validate(&self, embedded: bool, intake: &mut SectionReader<'_>) {
+    pub(crate) fn validate(&self, embedded: bool, intake: &mut SectionReader<'_>) {
         if embedded && !intake.is_given("keys.secretbox_master_key") {
             intake.missing(
                 "keys.secretbox_master_key",

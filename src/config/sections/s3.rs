@@ -2,9 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use super::secret::Secret;
-use super::setting::RawValue;
-use super::value::{Invalid, quoted};
+use crate::secret::Secret;
+use crate::setting::RawValue;
+use crate::value::{Invalid, quoted};
 
 /// Whose credentials open a bucket.
 #[derive(Debug, Clone)]
@@ -19,7 +19,7 @@ pub enum S3Credentials {
 pub struct AwsVariables(BTreeMap<String, Secret>);
 
 impl AwsVariables {
-    pub(super) fn among(variables: BTreeMap<String, String>) -> Self {
+    pub(crate) fn among(variables: BTreeMap<String, String>) -> Self {
         let of_aws = variables.into_iter().filter(|(name, _)| name.starts_with("AWS_"));
         Self(of_aws.map(|(name, value)| (name, Secret::new(value))).collect())
     }

@@ -2,9 +2,9 @@
 
 use std::path::PathBuf;
 
-use super::section_reader::SectionReader;
-use super::setting::section;
-use super::value::{existing_file, switch, whole};
+use crate::section_reader::SectionReader;
+use crate::setting::section;
+use crate::value::{existing_file, switch, whole};
 
 section! {
     /// Password policy.
@@ -29,7 +29,7 @@ section! {
 }
 
 impl PasswordConfig {
-    pub(super) fn validate(&self, intake: &mut SectionReader<'_>) {
+    pub(crate) fn validate(&self, intake: &mut SectionReader<'_>) {
         if self.min_length > self.max_length {
             intake.conflict(
                 &["password.min_length", "password.max_length"],

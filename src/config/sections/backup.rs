@@ -5,11 +5,11 @@ use std::time::Duration;
 
 use super::pictures::{credential, plain_name};
 use super::s3::{S3Credentials, credentials_source};
-use super::secret::Secret;
-use super::setting::{RawValue, section};
-use super::value::dsn::{self, PostgresUrl};
-use super::value::url::{BaseUrl, base_url};
-use super::value::{Invalid, duration, switch, whole};
+use crate::secret::Secret;
+use crate::setting::{RawValue, section};
+use crate::value::dsn::{self, PostgresUrl};
+use crate::value::url::{BaseUrl, base_url};
+use crate::value::{Invalid, duration, switch, whole};
 
 /// Where an archive is, or where archives are kept.
 #[derive(Debug, Clone, PartialEq, Eq)]

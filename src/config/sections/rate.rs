@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
-use super::section_reader::SectionReader;
-use super::setting::section;
-use super::value::{duration, switch, whole};
+use crate::section_reader::SectionReader;
+use crate::setting::section;
+use crate::value::{duration, switch, whole};
 
 const SECOND: Duration = Duration::from_secs(1);
 const HOUR: Duration = Duration::from_secs(3600);
@@ -62,7 +62,7 @@ section! {
 
 impl RateConfig {
     /// `behind_proxy` is true when requests seem to come through a proxy that TRUSTED_PROXIES does not name.
-    pub(super) fn validate(&self, behind_proxy: bool, intake: &mut SectionReader<'_>) {
+    pub(crate) fn validate(&self, behind_proxy: bool, intake: &mut SectionReader<'_>) {
         if !self.enabled {
             intake.warn("rate.enabled", "no rate limit applies");
             return;

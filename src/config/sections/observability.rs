@@ -4,12 +4,12 @@ use percent_encoding::percent_decode_str;
 use tracing_subscriber::EnvFilter;
 use tracing_subscriber::filter::LevelFilter;
 
-use super::secret::Secret;
-use super::section_reader::SectionReader;
-use super::setting::{RawValue, section};
-use super::value::net::{self, ListenAddr};
-use super::value::url::{BaseUrl, base_url};
-use super::value::{Invalid, each, quoted, whole};
+use crate::secret::Secret;
+use crate::section_reader::SectionReader;
+use crate::setting::{RawValue, section};
+use crate::value::net::{self, ListenAddr};
+use crate::value::url::{BaseUrl, base_url};
+use crate::value::{Invalid, each, quoted, whole};
 
 /// Form of the log lines.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -63,7 +63,7 @@ section! {
 
 impl ObservabilityConfig {
     /// `server` is the public listener's address.
-    pub(super) fn validate(&self, server: &ListenAddr, intake: &mut SectionReader<'_>) {
+    pub(crate) fn validate(&self, server: &ListenAddr, intake: &mut SectionReader<'_>) {
         if self.metrics_addr.as_ref().is_some_and(|addr| addr.port != 0 && addr == server) {
             intake.conflict(
                 &["observability.metrics_addr", "server.addr"],
@@ -82,7 +82,7 @@ fn collector(raw: &RawValue) -> Result<TraceCollector, Invalid> {
 }
 
 /// The syntax of `OTEL_EXPORTER_OTLP_HEADERS`, in which vendors hand out their credentials.
-pub(super) fn headers(raw: &RawValue) -> Result<Vec<(String, Secret)>, Invalid> {
+pub(crate) fn headers(raw: &RawValue) -> Result<Vec<(String, Secret)>, Invalid> {
     let header = |item: &str| {
         let (name, value) = item.split_once('=')?;
         let (name, value) = (name.trim(), percent_decode_str(value.trim()).decode_utf8().ok()?);

@@ -4,12 +4,12 @@ use std::time::Duration;
 
 use hellojohn_domain::accounts::user::HINTS_DURING_LOCKOUT;
 
-use super::layers::Resolved;
-use super::section_reader::SectionReader;
-use super::setting::{RawValue, section};
-use super::value::net::Host;
-use super::value::url::BaseUrl;
-use super::value::{Invalid, duration, quoted, switch, whole};
+use crate::layers::Resolved;
+use crate::section_reader::SectionReader;
+use crate::setting::{RawValue, section};
+use crate::value::net::Host;
+use crate::value::url::BaseUrl;
+use crate::value::{Invalid, duration, quoted, switch, whole};
 
 const SECOND: Duration = Duration::from_secs(1);
 const MINUTE: Duration = Duration::from_secs(60);
@@ -86,7 +86,7 @@ impl SameSite {
 }
 
 impl AuthConfig {
-    pub(super) fn validate(&self, public_url: &BaseUrl, intake: &mut SectionReader<'_>) {
+    pub(crate) fn validate(&self, public_url: &BaseUrl, intake: &mut SectionReader<'_>) {
         self.validate_cookie(public_url, intake);
         let in_a_hold = u64::from(self.max_failed_logins) + u64::from(HINTS_DURING_LOCKOUT);
         let an_hour = in_a_hold * HOUR.as_secs() / self.lock_duration.as_secs().max(1);

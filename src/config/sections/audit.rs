@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use super::setting::{RawValue, section};
-use super::value::{Invalid, duration, quoted};
+use crate::setting::{RawValue, section};
+use crate::value::{Invalid, duration, quoted};
 
 const MIN_RETENTION: Duration = Duration::from_secs(3600);
 const MAX_RETENTION: Duration = Duration::from_secs(10 * 365 * 86_400);

@@ -2,9 +2,9 @@
 
 use hellojohn_control::Slug;
 
-use super::section_reader::SectionReader;
-use super::setting::{RawValue, section};
-use super::value::{Invalid, each, quoted, switch, texts};
+use crate::section_reader::SectionReader;
+use crate::setting::{RawValue, section};
+use crate::value::{Invalid, each, quoted, switch, texts};
 
 section! {
     /// Administrators.
@@ -21,7 +21,7 @@ section! {
 
 impl AdminConfig {
     /// `embedded` is true in cluster mode.
-    pub(super) fn validate(&self, embedded: bool, intake: &mut SectionReader<'_>) {
+    pub(crate) fn validate(&self, embedded: bool, intake: &mut SectionReader<'_>) {
         if self.tenants.is_empty() {
             intake.conflict(
                 &["admin.tenants"],

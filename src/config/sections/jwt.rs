@@ -2,11 +2,11 @@
 
 use std::time::Duration;
 
-use super::layers::Resolved;
-use super::section_reader::SectionReader;
-use super::setting::section;
-use super::value::duration;
-use super::value::url::{self, BaseUrl};
+use crate::layers::Resolved;
+use crate::section_reader::SectionReader;
+use crate::setting::section;
+use crate::value::duration;
+use crate::value::url::{self, BaseUrl};
 
 const SECOND: Duration = Duration::from_secs(1);
 const DAY: Duration = Duration::from_secs(86_400);
@@ -37,7 +37,7 @@ section! {
 }
 
 impl JwtConfig {
-    pub(super) fn validate(&self, intake: &mut SectionReader<'_>) {
+    pub(crate) fn validate(&self, intake: &mut SectionReader<'_>) {
         if self.refresh_ttl <= self.access_ttl {
             intake.conflict(
                 &["jwt.refresh_ttl", "jwt.access_ttl"],

@@ -6,12 +6,12 @@ use std::time::Duration;
 use hellojohn_control::{ClientId, Slug};
 
 use super::admin::slugs;
-use super::layers::Resolved;
-use super::secret::Secret;
-use super::section_reader::SectionReader;
-use super::setting::{RawValue, section};
-use super::value::url::{self, BaseUrl};
-use super::value::{Invalid, duration, each, quoted, switch};
+use crate::layers::Resolved;
+use crate::secret::Secret;
+use crate::section_reader::SectionReader;
+use crate::setting::{RawValue, section};
+use crate::value::url::{self, BaseUrl};
+use crate::value::{Invalid, duration, each, quoted, switch};
 
 /// Longest client id or secret.
 const MAX_LOGIN: usize = 1_024;
@@ -47,7 +47,7 @@ section! {
 }
 
 impl SocialConfig {
-    pub(super) fn validate(&self, public_url: &BaseUrl, intake: &mut SectionReader<'_>) {
+    pub(crate) fn validate(&self, public_url: &BaseUrl, intake: &mut SectionReader<'_>) {
         const NEEDED: &str = "is not set, and social.google_enabled needs it";
         const REMEDY: &str = "make a client of the kind web application in the Google Cloud console";
         if !self.google_enabled {

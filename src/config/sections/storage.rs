@@ -2,10 +2,10 @@
 
 use std::time::Duration;
 
-use super::section_reader::SectionReader;
-use super::setting::{RawValue, section};
-use super::value::dsn::{self, PostgresUrl};
-use super::value::{Invalid, duration, quoted, switch, whole};
+use crate::section_reader::SectionReader;
+use crate::setting::{RawValue, section};
+use crate::value::dsn::{self, PostgresUrl};
+use crate::value::{Invalid, duration, quoted, switch, whole};
 
 /// The kind of database; there is one.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -47,7 +47,7 @@ impl StorageConfig {
         self.failover_wait.unwrap_or(request_timeout.saturating_sub(Duration::from_secs(1)))
     }
 
-    pub(super) fn validate_wait(&self, request_timeout: Duration, intake: &mut SectionReader<'_>) {
+    pub(crate) fn validate_wait(&self, request_timeout: Duration, intake: &mut SectionReader<'_>) {
         if let Some(wait) = self.failover_wait.filter(|wait| *wait >= request_timeout) {
             intake.conflict(
                 &["storage.failover_wait", "http.request_timeout"],
@@ -57,7 +57,7 @@ impl StorageConfig {
         }
     }
 
-    pub(super) fn validate(&self, intake: &mut SectionReader<'_>) {
+    pub(crate) fn validate(&self, intake: &mut SectionReader<'_>) {
         if self.max_idle_conns > self.max_open_conns {
             intake.conflict(
                 &["storage.max_idle_conns", "storage.max_open_conns"],

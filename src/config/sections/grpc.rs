@@ -1,10 +1,10 @@
 //! `grpc`: the listener at which services check tokens.
 
-use super::ServerConfig;
-use super::section_reader::SectionReader;
-use super::setting::section;
-use super::value::net::{self, ListenAddr};
-use super::value::pem::{self, Pem};
+use crate::ServerConfig;
+use crate::section_reader::SectionReader;
+use crate::setting::section;
+use crate::value::net::{self, ListenAddr};
+use crate::value::pem::{self, Pem};
 
 section! {
     /// The gRPC listener.
@@ -25,7 +25,7 @@ section! {
 }
 
 impl GrpcConfig {
-    pub(super) fn validate(&self, server: &ServerConfig, intake: &mut SectionReader<'_>) {
+    pub(crate) fn validate(&self, server: &ServerConfig, intake: &mut SectionReader<'_>) {
         let has_tls = self.tls_cert_file.is_some();
         if has_tls != self.tls_key_file.is_some() {
             intake.conflict(

@@ -3,9 +3,9 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
-use super::section_reader::SectionReader;
-use super::setting::section;
-use super::value::{duration, path};
+use crate::section_reader::SectionReader;
+use crate::setting::section;
+use crate::value::{duration, path};
 
 section! {
     /// The replicated configuration and its files.
@@ -25,7 +25,7 @@ section! {
 
 impl ControlPlaneConfig {
     /// `access_ttl` is the lifetime of access tokens. With a shorter grace, tokens outlive their key.
-    pub(super) fn validate(&self, access_ttl: Duration, intake: &mut SectionReader<'_>) {
+    pub(crate) fn validate(&self, access_ttl: Duration, intake: &mut SectionReader<'_>) {
         if let Some(grace) = self.key_rotation_grace_seconds.filter(|grace| *grace < access_ttl) {
             intake.warn(
                 "control_plane.key_rotation_grace_seconds",

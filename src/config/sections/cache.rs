@@ -1,11 +1,11 @@
 //! `cache`: where the counters of the rate limits are kept.
 
-use super::section_reader::SectionReader;
-use super::setting::{RawValue, section};
-use super::value::net::Host;
-use super::value::pem::{self, Pem};
-use super::value::redis_addr::{self, RedisAddr};
-use super::value::{Invalid, quoted, whole};
+use crate::section_reader::SectionReader;
+use crate::setting::{RawValue, section};
+use crate::value::net::Host;
+use crate::value::pem::{self, Pem};
+use crate::value::redis_addr::{self, RedisAddr};
+use crate::value::{Invalid, quoted, whole};
 
 /// Longest prefix of names in Redis.
 const MAX_PREFIX: usize = 64;
@@ -49,7 +49,7 @@ section! {
 
 impl CacheConfig {
     /// `embedded` is true in cluster mode, `limited` where there are limits to count for.
-    pub(super) fn validate(&self, embedded: bool, limited: bool, intake: &mut SectionReader<'_>) {
+    pub(crate) fn validate(&self, embedded: bool, limited: bool, intake: &mut SectionReader<'_>) {
         match self.kind {
             CacheKind::Redis => self.validate_redis(intake),
             CacheKind::Memory if self.redis_addr.is_some() => {

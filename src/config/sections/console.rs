@@ -2,12 +2,12 @@
 
 use std::path::PathBuf;
 
-use super::ServerConfig;
-use super::section_reader::SectionReader;
-use super::setting::section;
-use super::value::existing_directory;
-use super::value::net::{self, ListenAddr};
-use super::value::url::{self, BaseUrl};
+use crate::ServerConfig;
+use crate::section_reader::SectionReader;
+use crate::setting::section;
+use crate::value::existing_directory;
+use crate::value::net::{self, ListenAddr};
+use crate::value::url::{self, BaseUrl};
 
 section! {
     /// The console.
@@ -27,7 +27,7 @@ section! {
 
 impl ConsoleConfig {
     /// Checks the settings, and fills the public address in.
-    pub(super) fn complete(&mut self, server: &ServerConfig, intake: &mut SectionReader<'_>) {
+    pub(crate) fn complete(&mut self, server: &ServerConfig, intake: &mut SectionReader<'_>) {
         if self.addr.as_ref().is_some_and(|addr| addr.port != 0 && *addr == server.addr) {
             intake.conflict(
                 &["console.addr", "server.addr"],

@@ -3,10 +3,10 @@
 use hellojohn_control::ScopeName;
 use hellojohn_control::documents::ClientDefaults;
 
-use super::secret::Secret;
-use super::section_reader::SectionReader;
-use super::setting::{RawValue, section};
-use super::value::{Invalid, quoted, switch};
+use crate::secret::Secret;
+use crate::section_reader::SectionReader;
+use crate::setting::{RawValue, section};
+use crate::value::{Invalid, quoted, switch};
 
 /// Lengths of the password of resource servers.
 const PASSWORD: std::ops::RangeInclusive<usize> = 16..=256;
@@ -37,7 +37,7 @@ section! {
 }
 
 impl OAuthConfig {
-    pub(super) fn validate(&self, intake: &mut SectionReader<'_>) {
+    pub(crate) fn validate(&self, intake: &mut SectionReader<'_>) {
         if self.introspect_basic_user.is_some() != self.introspect_basic_pass.is_some() {
             intake.conflict(
                 &["oauth.introspect_basic_user", "oauth.introspect_basic_pass"],

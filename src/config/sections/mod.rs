@@ -1,0 +1,29 @@
+//! The sections of the configuration, one file for each. `table` lists them.
+
+pub mod admin;
+pub mod argon2;
+pub mod audit;
+pub mod auth;
+pub mod backup;
+pub mod cache;
+pub mod cluster;
+pub mod console;
+pub mod control_plane;
+pub mod email;
+pub mod flags;
+pub mod grpc;
+pub mod http;
+pub mod jwt;
+pub mod keys;
+pub mod oauth;
+pub mod observability;
+pub mod password;
+pub mod pictures;
+pub mod rate;
+pub mod register;
+pub mod s3;
+pub mod server;
+pub mod smtp;
+pub mod social;
+pub mod storage;
+pub mod traces;
