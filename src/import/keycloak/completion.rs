@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::{Value, json};
 
+use super::clients::mappers::PROFILE_ATTRIBUTES;
 use super::export::{entries, is_on, list, some_text, text, texts};
-use super::mappers::PROFILE_ATTRIBUTES;
 
 pub(super) fn complete_realm(realm: &mut Value) {
     adopt_applications(realm);

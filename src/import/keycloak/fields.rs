@@ -6,8 +6,8 @@ use serde_json::Value;
 
 use super::RealmConversion;
 use super::clients::BUILT_IN_CLIENTS;
+use super::clients::saml::is_saml;
 use super::export::{entries, list, text};
-use super::saml_clients::is_saml;
 
 /// Other modules convert or report these.
 const REALM_READ: &str = "realm, displayName, enabled, attributes, components, users, federatedUsers, groups, roles, \

@@ -3,35 +3,23 @@
 //! A restriction that cannot be expressed closes what it protected, and every loss is noted. `fields` notes what
 //! no other module reads.
 
-mod audiences;
-mod claims;
-mod client_urls;
 mod clients;
 mod completion;
-mod directories;
-mod directory_mappers;
 mod export;
 mod fields;
 mod flows;
 #[cfg(test)]
 mod mapper_tests;
-mod mappers;
-mod password_grant;
 mod placeholders;
 mod plain_passwords;
-mod provider_mappers;
-mod providers;
 mod roles;
-mod saml_attributes;
-mod saml_clients;
 #[cfg(test)]
 mod saml_tests;
-mod service_accounts;
 mod settings;
 #[cfg(test)]
 mod short_realm_tests;
 mod signing_key;
-mod source_maps;
+mod sources;
 #[cfg(test)]
 mod tests;
 pub(crate) mod user_login;
@@ -50,7 +38,7 @@ use hellojohn_crypto::secret::SecretString;
 use serde_json::{Map, Value, json};
 use uuid::Uuid;
 
-use self::mappers::ValueShape;
+use self::clients::mappers::ValueShape;
 pub use self::placeholders::fill_placeholders;
 use self::placeholders::is_real_secret;
 use self::plain_passwords::PlainPassword;

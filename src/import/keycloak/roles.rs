@@ -10,8 +10,8 @@ use serde_json::{Value, json};
 
 use super::RealmNotes;
 use super::clients::BUILT_IN_CLIENTS;
+use super::clients::saml::derive_client_ids;
 use super::export::{compact, entries, label, list, text, texts};
-use super::saml_clients::derive_client_ids;
 
 /// Its holders need MFA. No client can have the name before the slash, so no claim shows it.
 pub(super) const MFA_ROLE: &str = "_import/mfa";

@@ -8,8 +8,8 @@ use hellojohn_control::limits;
 use serde_json::{Value, json};
 
 use super::RealmConversion;
+use super::clients::mappers::ValueShape;
 use super::export::{compact, entries, is_on, label, list, positive, text, texts};
-use super::mappers::ValueShape;
 
 const PROVIDER: &str = "org.keycloak.userprofile.UserProfileProvider";
 /// Fields of every account.

@@ -12,10 +12,10 @@ use url::Url;
 use uuid::Uuid;
 
 use super::RealmConversion;
-use super::directories::entry_id;
 use super::export::{compact, entries, find, is_on, is_on_or_absent, list, some_text, text, texts};
 use super::plain_passwords::PlainPassword;
 use super::roles::{MFA_ROLE, note_administrator};
+use super::sources::directories::entry_id;
 use super::user_login::{KeycloakLogin, KeycloakPassword};
 
 /// Attributes that need no claim.

@@ -1,16 +1,25 @@
 //! The realm's clients: their secrets, grants, tokens and login rules.
 
+mod audiences;
+mod claims;
+pub(super) mod mappers;
+mod password_grant;
+pub(super) mod saml;
+mod saml_attributes;
+mod service_accounts;
+mod urls;
+
 use hellojohn_control::{ClientId, limits};
 use hellojohn_domain::applications::client_secret::{check_client_secret, check_short_client_secret};
 use serde_json::{Value, json};
 
+use self::password_grant::needs_password_grant;
+use self::saml::is_saml;
 use super::export::{
     compact, is_demanded, is_on, is_on_or_absent, label, list, positive, some_text, text, texts,
 };
 use super::flows::FlowDemands;
-use super::password_grant::needs_password_grant;
 use super::placeholders::is_real_secret;
-use super::saml_clients::is_saml;
 use super::{RealmConversion, check_client};
 
 /// Keycloak's own pages and APIs.

@@ -6,9 +6,9 @@ use hellojohn_control::documents::ClaimSource;
 use hellojohn_control::limits;
 use serde_json::{Value, json};
 
-use super::RealmConversion;
-use super::export::{entries, find, is_on, list, text};
 use super::mappers::{MappedClaims, accepts_claim, fixed_source};
+use crate::keycloak::RealmConversion;
+use crate::keycloak::export::{entries, find, is_on, list, text};
 
 impl RealmConversion<'_> {
     /// Returns whether the client gets the grant `client_credentials`.

@@ -4,9 +4,9 @@ use std::collections::BTreeSet;
 
 use serde_json::{Value, json};
 
-use super::RealmConversion;
-use super::export::{is_demanded, label, list, some_text, text};
-use super::source_maps::{map_attribute, map_group};
+use super::maps::{map_attribute, map_group};
+use crate::keycloak::RealmConversion;
+use crate::keycloak::export::{is_demanded, label, list, some_text, text};
 
 /// The user's own fields, each with its standard claim and its setting at a SAML provider.
 const USER_FIELDS: [(&str, &str, &str); 3] = [

@@ -5,10 +5,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use hellojohn_control::documents::{ClaimSource, KeycloakClaim};
 use serde_json::{Value, json};
 
-use super::export::{find, label, list, some_text, text, texts};
 use super::mappers::{ATTRIBUTE_MAPPER, PROPERTY_MAPPER, group_source, source_of};
-use super::saml_clients::is_saml;
-use super::{RealmConversion, check_client};
+use super::saml::is_saml;
+use crate::keycloak::export::{find, label, list, some_text, text, texts};
+use crate::keycloak::{RealmConversion, check_client};
 
 pub(super) const NAME_ID_MAPPER: &str = "saml-user-attribute-nameid-mapper";
 const ROLE_LIST_MAPPER: &str = "saml-role-list-mapper";

@@ -8,10 +8,12 @@ use hellojohn_control::documents::{ClaimSource, KeycloakClaim};
 use hellojohn_control::{ScopeName, limits};
 use serde_json::{Value, json};
 
-use super::RealmConversion;
-use super::clients::logs_users_in;
-use super::export::{compact, entries, find, is_on, is_on_or_absent, label, list, some_text, text, texts};
+use super::logs_users_in;
 use super::mappers::MappedClaims;
+use crate::keycloak::RealmConversion;
+use crate::keycloak::export::{
+    compact, entries, find, is_on, is_on_or_absent, label, list, some_text, text, texts,
+};
 
 const OPENID: &str = "openid";
 /// Scopes that both systems have.

@@ -5,9 +5,9 @@ use std::collections::BTreeSet;
 use hellojohn_control::ClientId;
 use serde_json::{Value, json};
 
-use super::clients::{close_logins, logs_users_in};
-use super::export::text;
-use super::{RealmConversion, check_client};
+use super::{close_logins, logs_users_in};
+use crate::keycloak::export::text;
+use crate::keycloak::{RealmConversion, check_client};
 
 impl<'a> RealmConversion<'a> {
     /// `on_request` has the audiences of optional scopes.

@@ -8,9 +8,9 @@ use hellojohn_domain::sources::distinguished_name::DistinguishedName;
 use serde_json::{Value, json};
 
 use super::directories::class_filter;
-use super::export::{is_on, is_on_or_absent, label, list, some_text, text};
-use super::source_maps::{map_attribute, map_group};
-use super::{RealmConversion, RealmSource};
+use super::maps::{map_attribute, map_group};
+use crate::keycloak::export::{is_on, is_on_or_absent, label, list, some_text, text};
+use crate::keycloak::{RealmConversion, RealmSource};
 
 /// Mappers of every realm. A directory does their work without a setting.
 const USUAL_MAPPERS: [&str; 4] = [

@@ -6,11 +6,13 @@ use hellojohn_control::ClientId;
 use hellojohn_crypto::x509::PinnedCertificate;
 use serde_json::{Value, json};
 
-use super::client_urls::absolute_url;
-use super::clients::BUILT_IN_CLIENTS;
-use super::export::{compact, is_demanded, is_on, is_on_or_absent, label, list, some_text, text, texts};
+use super::BUILT_IN_CLIENTS;
 use super::saml_attributes::{NAME_ID_MAPPER, mappers_of_kind};
-use super::{RealmConversion, check_client};
+use super::urls::absolute_url;
+use crate::keycloak::export::{
+    compact, is_demanded, is_on, is_on_or_absent, label, list, some_text, text, texts,
+};
+use crate::keycloak::{RealmConversion, check_client};
 
 /// Switches by which a client demands what hellojohn would not do, as JSON pointers.
 const DEMANDS: [(&str, &str); 4] = [
@@ -20,12 +22,12 @@ const DEMANDS: [(&str, &str); 4] = [
     ("/consentRequired", "consent"),
 ];
 
-pub(super) fn is_saml(client: &Value) -> bool {
+pub(crate) fn is_saml(client: &Value) -> bool {
     client["protocol"] == "saml"
 }
 
 /// A free client ID for each entity ID that cannot be one. `https://crm.example/saml` gets `crm-example-saml`.
-pub(super) fn derive_client_ids(realm: &Value) -> BTreeMap<String, String> {
+pub(crate) fn derive_client_ids(realm: &Value) -> BTreeMap<String, String> {
     let all = list(&realm["clients"]).map(|client| text(&client["clientId"]));
     let mut taken: BTreeSet<String> = all.chain(BUILT_IN_CLIENTS).map(str::to_lowercase).collect();
     let mut ids = BTreeMap::new();
@@ -51,7 +53,7 @@ pub(super) fn derive_client_ids(realm: &Value) -> BTreeMap<String, String> {
 }
 
 impl<'a> RealmConversion<'a> {
-    pub(super) fn convert_saml_clients(&mut self) {
+    pub(crate) fn convert_saml_clients(&mut self) {
         for client in list(&self.realm["clients"]).filter(|client| is_saml(client)) {
             self.convert_saml_client(client);
         }

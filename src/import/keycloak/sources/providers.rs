@@ -6,12 +6,14 @@ use hellojohn_crypto::x509::PinnedCertificate;
 use hellojohn_domain::login::first_factor::FirstFactor;
 use serde_json::{Value, json};
 
-use super::export::{compact, find, is_demanded, is_on, is_on_or_absent, label, list, some_text, text};
-use super::flows::FlowDemands;
-use super::{RealmConversion, RealmSource};
+use crate::keycloak::export::{
+    compact, find, is_demanded, is_on, is_on_or_absent, label, list, some_text, text,
+};
+use crate::keycloak::flows::FlowDemands;
+use crate::keycloak::{RealmConversion, RealmSource};
 
 impl RealmConversion<'_> {
-    pub(super) fn convert_providers(&mut self) {
+    pub(crate) fn convert_providers(&mut self) {
         for provider in list(&self.realm["identityProviders"]) {
             let (alias, config) = (text(&provider["alias"]), &provider["config"]);
             let name = self.convert_provider(alias, provider);

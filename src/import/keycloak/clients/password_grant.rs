@@ -2,10 +2,10 @@
 
 use serde_json::{Value, json};
 
-use super::RealmConversion;
-use super::clients::uses_browser;
-use super::export::{is_demanded, is_on, some_text};
-use super::flows::FlowDemands;
+use super::uses_browser;
+use crate::keycloak::RealmConversion;
+use crate::keycloak::export::{is_demanded, is_on, some_text};
+use crate::keycloak::flows::FlowDemands;
 
 /// Keycloak refuses the grant to a client that is bearer-only or requires consent.
 pub(super) fn needs_password_grant(client: &Value) -> bool {

@@ -7,11 +7,11 @@ use hellojohn_connectors::providers::directory::{filter, parse_server};
 use serde_json::{Value, json};
 use uuid::Uuid;
 
-use super::export::{compact, is_on_or_absent, list, some_text, text};
-use super::{RealmConversion, RealmSource};
+use crate::keycloak::export::{compact, is_on_or_absent, list, some_text, text};
+use crate::keycloak::{RealmConversion, RealmSource};
 
 impl RealmConversion<'_> {
-    pub(super) fn convert_directories(&mut self) {
+    pub(crate) fn convert_directories(&mut self) {
         for component in list(&self.realm["components"]["org.keycloak.storage.UserStorageProvider"]) {
             let mut source = RealmSource {
                 name: self.convert_directory(component),
@@ -93,7 +93,7 @@ fn user_filter(config: &Value) -> String {
 }
 
 /// Our id of the entry that Keycloak knows by the attribute `LDAP_ID`.
-pub(super) fn entry_id(config: &Value, ldap_id: &str) -> Option<String> {
+pub(crate) fn entry_id(config: &Value, ldap_id: &str) -> Option<String> {
     let known = ["objectGUID", "entryUUID", "nsUniqueId", "ipaUniqueID"];
     let attribute =
         known.into_iter().find(|name| name.eq_ignore_ascii_case(text(&config["uuidLDAPAttribute"])))?;

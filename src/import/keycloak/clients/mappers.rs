@@ -7,11 +7,11 @@ use hellojohn_control::documents::{
 };
 use serde_json::{Value, json};
 
-use super::export::{entries, is_on, list, some_text, text, texts};
-use super::{RealmConversion, check_client};
+use crate::keycloak::export::{entries, is_on, list, some_text, text, texts};
+use crate::keycloak::{RealmConversion, check_client};
 
 /// The claims of the scope `profile` that come from attributes, each with its usual attribute (OpenID Connect Core §5.4).
-pub(super) const PROFILE_ATTRIBUTES: [(&str, &str); 7] = [
+pub(crate) const PROFILE_ATTRIBUTES: [(&str, &str); 7] = [
     ("birthdate", "birthdate"),
     ("gender", "gender"),
     ("middle_name", "middleName"),
@@ -31,8 +31,8 @@ const IN_ACCESS_TOKEN: &str = "access.token.claim";
 /// What the mappers of a client or of its scopes add to tokens.
 #[derive(Default)]
 pub(super) struct MappedClaims<'a> {
-    pub(super) claims: BTreeMap<String, ClaimSource>,
-    pub(super) audiences: BTreeSet<&'a str>,
+    pub(crate) claims: BTreeMap<String, ClaimSource>,
+    pub(crate) audiences: BTreeSet<&'a str>,
     /// The claims that have the client's ID in the tokens of its service account.
     pub(super) client_id_claims: BTreeSet<&'a str>,
     /// The roles that Keycloak's tokens had only under another name.
@@ -41,15 +41,15 @@ pub(super) struct MappedClaims<'a> {
 
 /// How a mapper turns Keycloak's texts into JSON.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) struct ValueShape<'a> {
+pub(crate) struct ValueShape<'a> {
     is_list: bool,
     json_type: &'a str,
 }
 
 impl<'a> ValueShape<'a> {
-    pub(super) const TEXT: Self = Self { is_list: false, json_type: "String" };
-    pub(super) const LIST: Self = Self { is_list: true, json_type: "String" };
-    pub(super) const INTEGER: Self = Self { is_list: false, json_type: "long" };
+    pub(crate) const TEXT: Self = Self { is_list: false, json_type: "String" };
+    pub(crate) const LIST: Self = Self { is_list: true, json_type: "String" };
+    pub(crate) const INTEGER: Self = Self { is_list: false, json_type: "long" };
 
     fn of(config: &'a Value) -> Self {
         let json_type = some_text(&config["jsonType.label"]).unwrap_or("String");
@@ -57,7 +57,7 @@ impl<'a> ValueShape<'a> {
     }
 
     /// `None` if no declared attribute can have such a value.
-    pub(super) fn attribute_kind(self) -> Option<AttributeKind> {
+    pub(crate) fn attribute_kind(self) -> Option<AttributeKind> {
         match (self.is_list, self.json_type) {
             (false, "String") => Some(AttributeKind::Text),
             (true, "String") => Some(AttributeKind::List),
@@ -68,7 +68,7 @@ impl<'a> ValueShape<'a> {
     }
 
     /// `values` is a text or a list of texts. `None` if one does not have the type.
-    pub(super) fn convert(self, values: &Value) -> Option<Value> {
+    pub(crate) fn convert(self, values: &Value) -> Option<Value> {
         if !self.is_list {
             return self.convert_text(text(values));
         }

@@ -5,8 +5,8 @@ use std::collections::BTreeSet;
 use serde_json::{Value, json};
 use url::Url;
 
-use super::export::{is_on, some_text, text, texts};
-use super::{RealmConversion, check_client};
+use crate::keycloak::export::{is_on, some_text, text, texts};
+use crate::keycloak::{RealmConversion, check_client};
 
 impl RealmConversion<'_> {
     pub(super) fn convert_urls(&mut self, id: &str, client: &Value, document: &mut Value) {

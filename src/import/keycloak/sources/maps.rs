@@ -3,8 +3,8 @@
 use hellojohn_control::limits;
 use serde_json::{Value, json};
 
-use super::export::{entries, text};
-use super::user_profile::is_free_attribute_name;
+use crate::keycloak::export::{entries, text};
+use crate::keycloak::user_profile::is_free_attribute_name;
 
 /// Returns whether the group gives the role now. A group gives one role, and its case makes no difference.
 pub(super) fn map_group(source: &mut Value, group: &str, role: &str) -> bool {
