@@ -4,6 +4,7 @@ pub mod any_base64;
 pub mod color;
 pub mod derived_slug;
 pub mod exported_values;
+pub mod merge_patch;
 mod named_schemas;
 pub mod pasted;
 pub mod pem_blocks;

@@ -7,12 +7,17 @@ pub mod attributes;
 pub mod creation;
 pub(crate) mod default_groups;
 mod email;
+pub(crate) mod expiry;
 mod factors;
 pub mod fields;
+pub(crate) mod invitations;
 mod logins;
+pub(crate) mod lookup;
 mod notices;
 mod password;
 pub mod settings;
+pub(crate) mod status;
+mod strangers;
 pub mod usernames;
 
 use hellojohn_control::documents::Tenant;

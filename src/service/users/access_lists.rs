@@ -7,8 +7,9 @@ use hellojohn_domain::accounts::user::{User, UserId};
 use hellojohn_store::UnitOfWork;
 use uuid::Uuid;
 
-use super::{UserService, find_user};
+use super::UserService;
 use crate::access::{AccountFacts, UserCohort, end_of_full_page, read_all_cohorts};
+use crate::accounts::lookup::find_user;
 use crate::audit::Administrator;
 use crate::{Code, Result};
 

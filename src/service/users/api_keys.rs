@@ -5,8 +5,9 @@ use hellojohn_control::Slug;
 use hellojohn_domain::accounts::user::UserId;
 use hellojohn_domain::sessions::api_key::ApiKeyId;
 
-use super::{UserService, find_user, lock_user};
+use super::UserService;
 use crate::Result;
+use crate::accounts::lookup::{find_user, lock_user};
 use crate::audit::{AdminAction, AdminEvent, Administrator};
 use crate::sessions::api_keys::{ListedApiKeys, read_api_keys};
 

@@ -10,9 +10,10 @@ use hellojohn_domain::organizations::OrganizationRef;
 use hellojohn_domain::sessions::refresh_token::{Authentication, FamilyGrant};
 use hellojohn_store::UnitOfWork;
 
+use super::UserService;
 use super::client_access::refusal_of_all;
-use super::{UserService, find_user};
 use crate::access::{AccessPoint, AccessRefusal, AccessRequest, AllowedGrant, FactSource, Grant};
+use crate::accounts::lookup::find_user;
 use crate::audit::Administrator;
 use crate::oauth::scope::{check_scope, parse_known_scope};
 use crate::oauth::site_headers;

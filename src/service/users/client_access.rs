@@ -7,10 +7,11 @@ use hellojohn_domain::accounts::user::{User, UserId};
 use hellojohn_domain::login::first_factor::FirstFactor;
 use hellojohn_store::UnitOfWork;
 
-use super::{UserService, find_user};
+use super::UserService;
 use crate::access::{
     AccessPoint, AccessRefusal, AccessRequest, AccessVerdict, AccountFacts, FactSource, login_methods_of,
 };
+use crate::accounts::lookup::find_user;
 use crate::audit::Administrator;
 use crate::{Code, Result};
 

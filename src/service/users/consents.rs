@@ -8,7 +8,8 @@ use hellojohn_store::UnitOfWork;
 use hellojohn_store::pg::oauth::consents::{ConsentReach, ConsentsOf};
 use uuid::Uuid;
 
-use super::{UserService, find_user, lock_user};
+use super::UserService;
+use crate::accounts::lookup::{find_user, lock_user};
 use crate::audit::{AdminAction, AdminEvent, Administrator};
 use crate::tokens::allowed_scopes;
 use crate::{Code, Error, FieldError, Result};

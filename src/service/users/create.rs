@@ -15,6 +15,7 @@ use hellojohn_store::pg::accounts::usernames::ProposedUsername;
 use super::UserService;
 use crate::accounts::attributes::check_new_attributes;
 use crate::accounts::creation::{AccountOrigin, create_account};
+use crate::accounts::expiry::check_expiry;
 use crate::accounts::fields::{FieldErrors, password_policy_of};
 use crate::accounts::usernames::{USERNAME_TAKEN, reserve_preferred_username};
 use crate::audit::{AdminAction, AdminEvent, Administrator};
@@ -51,7 +52,7 @@ impl UserService {
         if input.must_change_password {
             self.check_password_demand(password_hash.is_some())?;
         }
-        self.check_expiry("expires_at", input.expires_at)?;
+        check_expiry(&self.0.plane.view(), "expires_at", input.expires_at, self.0.clock.now())?;
         let mut user = User {
             expires_at: input.expires_at,
             must_change_password: input.must_change_password,

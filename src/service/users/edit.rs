@@ -6,12 +6,14 @@ use hellojohn_control::Slug;
 use hellojohn_control::documents::Patch;
 use hellojohn_domain::accounts::email::Email;
 use hellojohn_domain::accounts::user::{User, UserId};
+use hellojohn_domain::values::merge_patch::merge;
 use serde_json::{Map, Value};
 
-use super::expiry::check_account_does_not_outlast;
-use super::{UserService, lock_user};
+use super::UserService;
 use crate::accounts::attributes::convert_attribute_patch;
+use crate::accounts::expiry::{check_account_does_not_outlast, check_expiry};
 use crate::accounts::fields::FieldErrors;
+use crate::accounts::lookup::lock_user;
 use crate::accounts::usernames::reserve_preferred_username;
 use crate::accounts::{EmailChanger, PasswordUpdate};
 use crate::audit::{AdminAction, AdminEvent, Administrator};
@@ -111,7 +113,7 @@ impl UserService {
         user.expires_at = locked.expires_at;
         patch.expires_at.apply_option(&mut user.expires_at);
         if user.expires_at != locked.expires_at {
-            self.check_expiry("expires_at", user.expires_at)?;
+            check_expiry(&self.0.plane.view(), "expires_at", user.expires_at, self.0.clock.now())?;
             check_account_does_not_outlast(&mut work, event.by, &user, locked.expires_at).await?;
             work.users().set_expiry(id, user.expires_at).await?;
         }
@@ -174,56 +176,5 @@ impl UserFields {
             findings.custom(&user.custom);
         }
         findings.into_result()
-    }
-}
-
-/// RFC 7396 §2.
-pub(super) fn merge(target: &mut Map<String, Value>, patch: &Map<String, Value>) {
-    for (name, value) in patch {
-        match value {
-            Value::Null => {
-                target.remove(name);
-            }
-            Value::Object(members) => {
-                let slot = target.entry(name.clone()).or_insert_with(|| Value::Object(Map::new()));
-                if !slot.is_object() {
-                    *slot = Value::Object(Map::new());
-                }
-                if let Value::Object(inner) = slot {
-                    merge(inner, members);
-                }
-            }
-            Value::Bool(_) | Value::Number(_) | Value::String(_) | Value::Array(_) => {
-                target.insert(name.clone(), value.clone());
-            }
-        }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use serde_json::json;
-
-    use super::*;
-
-    /// The examples of RFC 7396, appendix A, that are objects.
-    #[test]
-    fn a_merge_patch_is_applied_as_the_rfc_says() {
-        for (target, patch, expected) in [
-            (json!({"a": "b"}), json!({"a": "c"}), json!({"a": "c"})),
-            (json!({"a": "b"}), json!({"b": "c"}), json!({"a": "b", "b": "c"})),
-            (json!({"a": "b"}), json!({"a": null}), json!({})),
-            (json!({"a": "b", "b": "c"}), json!({"a": null}), json!({"b": "c"})),
-            (json!({"a": ["b"]}), json!({"a": "c"}), json!({"a": "c"})),
-            (json!({"a": "c"}), json!({"a": ["b"]}), json!({"a": ["b"]})),
-            (json!({"a": {"b": "c"}}), json!({"a": {"b": "d", "c": null}}), json!({"a": {"b": "d"}})),
-            (json!({"a": [{"b": "c"}]}), json!({"a": [1]}), json!({"a": [1]})),
-            (json!({"e": null}), json!({"a": 1}), json!({"e": null, "a": 1})),
-            (json!({}), json!({"a": {"bb": {"ccc": null}}}), json!({"a": {"bb": {}}})),
-        ] {
-            let (Value::Object(mut target), Value::Object(patch)) = (target, patch) else { unreachable!() };
-            merge(&mut target, &patch);
-            assert_eq!(Value::Object(target), expected, "{patch:?}");
-        }
     }
 }

@@ -47,7 +47,7 @@ impl UserService {
         let mut users = Vec::with_capacity(page.len());
         for found in page {
             let self_registered =
-                found.is_unproven && self.0.linker.may_be_a_strangers(&mut work, &found.user).await?;
+                found.is_unproven && self.0.accounts.may_be_a_strangers(&mut work, &found.user).await?;
             users.push(export_user(&entry.tenant, found, self_registered));
         }
         self.0.stores.commit_with_audit(work, &[*event]).await?;

@@ -9,8 +9,9 @@ use hellojohn_domain::accounts::user::UserId;
 use hellojohn_domain::roles::role::Role;
 use hellojohn_store::pg::roles::holders::RoleHolder;
 
-use super::expiry::check_added_roles_expire;
-use super::{NameChanges, UserService, lock_user};
+use super::{NameChanges, UserService};
+use crate::accounts::expiry::{check_added_roles_expire, check_expiry};
+use crate::accounts::lookup::lock_user;
 use crate::audit::{AdminAction, AdminEvent, Administrator};
 use crate::{Code, Result};
 
@@ -109,7 +110,7 @@ impl UserService {
     ) -> Result<()> {
         let entry = self.entry_with_group(event.by, tenant, group)?;
         change.check(MAX_CHANGED_MEMBERS, "", |_| false)?;
-        self.check_expiry("until", until)?;
+        check_expiry(&self.0.plane.view(), "until", until, self.0.clock.now())?;
         // Accounts are locked in the order of their ids, so that two requests cannot deadlock.
         let users: BTreeSet<_> = change.add.iter().chain(&change.remove).copied().collect();
         let (mut work, group) = (self.0.stores.begin(&entry.tenant).await?, std::slice::from_ref(group));
@@ -122,7 +123,7 @@ impl UserService {
             })?;
             let (add, remove) = if change.add.contains(id) { (group, &[][..]) } else { (&[][..], group) };
             if by_email && !add.is_empty() {
-                self.0.linker.check_owns_email(&mut work, &user, "add").await?;
+                self.0.accounts.check_owns_email(&mut work, &user, "add").await?;
             }
             work.roles().change_user_until(*id, add, remove, until, self.0.clock.now()).await?;
             if until.is_some() {

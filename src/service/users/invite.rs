@@ -3,24 +3,20 @@
 use hellojohn_api::operations::users::Invitation;
 use hellojohn_control::documents::Client;
 use hellojohn_control::format::ACCESS_FORMAT;
-use hellojohn_control::{ClientId, Reject, Slug, TenantEntry};
+use hellojohn_control::{Reject, Slug, TenantEntry};
 use hellojohn_domain::accounts::user::{User, UserId, UserStatus};
-use hellojohn_domain::applications::start_url::invitation_url;
 use hellojohn_domain::delivery::mail::MailKind;
 use hellojohn_domain::login::first_factor::FirstFactor;
 use hellojohn_store::UnitOfWork;
 
+use super::UserService;
 use super::client_access::refusal_of_all;
-use super::{UserService, lock_user};
-use crate::access::{AccessRefusal, AccountFacts, check_client};
+use crate::access::{AccessRefusal, AccountFacts};
+use crate::accounts::invitations::{INVITATIONS_AT_ONCE, invited_client, no_mail_server};
+use crate::accounts::lookup::lock_user;
 use crate::audit::{AdminAction, AdminEvent, Administrator};
 use crate::delivery::mail::{COOL_DOWN, Recipient};
 use crate::{AdminTask, Code, Error, Result};
-
-/// Invitations to one email address within the pause. An account's pause ends when its address changes or its link is used.
-pub(super) const INVITATIONS_AT_ONCE: i64 = 3;
-/// Most characters of an inviter's name in a mail.
-const MAX_INVITER: usize = 80;
 
 impl UserService {
     /// Mails an invitation; to somebody who has a password, the link for a new one. With `show_link` it returns the link.
@@ -55,8 +51,11 @@ impl UserService {
         if has_groups || invitation.show_link {
             event.by.rights.check_task(AdminTask::Manage)?;
         }
-        let inviter =
-            if invitation.show_link { None } else { Box::pin(self.name_inviter(event.by, tenant)).await? };
+        let inviter = if invitation.show_link {
+            None
+        } else {
+            Box::pin(self.0.accounts.name_inviter(event.by, tenant)).await?
+        };
         let mut work = self.0.stores.begin(&entry.tenant).await?;
         let user = lock_user(&mut work, event.by, id).await?;
         if invitation.show_link && !user.is_newcomer() {
@@ -94,7 +93,7 @@ impl UserService {
         let object = id.to_string();
         let mut events = vec![*event];
         if has_groups {
-            self.0.linker.check_owns_email(&mut work, &user, "groups").await?;
+            self.0.accounts.check_owns_email(&mut work, &user, "groups").await?;
             // Adding a group again would remove its expiry.
             let expiries = work.roles().held(id).await?.expiries(&entry.tenant);
             let mut groups = invitation.groups.clone();
@@ -110,25 +109,6 @@ impl UserService {
             self.0.mails.issued(&entry.tenant, &link);
         }
         Ok(shown)
-    }
-
-    /// The name of the user who invites, or else the email address. `None` for a service and for the console's link.
-    ///
-    /// The address of another tenant's user stays hidden, because an administrator of the installation logs in with it.
-    pub(super) async fn name_inviter(&self, by: &Administrator, tenant: &Slug) -> Result<Option<String>> {
-        let account = by.actor.split_once('/').and_then(|(slug, id)| {
-            let entry = self.0.plane.view().tenant(&Slug::parse(slug).ok()?).cloned()?;
-            Some((entry, id.parse::<UserId>().ok()?))
-        });
-        let Some((entry, id)) = account else { return Ok(None) };
-        let mut work = self.0.stores.read(&entry.tenant).await?;
-        let user = work.users().find_by_id(id).await?;
-        work.commit().await?;
-        let name = user.and_then(|user| {
-            user.name().or_else(|| (entry.tenant.slug == *tenant).then(|| user.label().to_owned()))
-        });
-        // Users choose their names, and mail programs would make a link of a URL.
-        Ok(name.map(|name| name.replace("://", " ").chars().take(MAX_INVITER).collect()))
     }
 
     fn check_invitation(&self, entry: &TenantEntry, invitation: &Invitation) -> Result<()> {
@@ -206,29 +186,4 @@ impl UserService {
             }
         }
     }
-}
-
-pub(super) fn no_mail_server() -> Error {
-    let why = "there is no mail server: set settings.smtp of the tenant, or SMTP_HOST";
-    Error::invalid_field("tenant_id", "no_mail_server", why)
-}
-
-pub(super) fn unknown_client() -> Error {
-    Error::invalid_field("client_id", "unknown_client", "is no client of the tenant")
-}
-
-/// The client, if an invitation can lead into it.
-pub(super) fn invited_client<'a>(entry: &'a TenantEntry, id: &ClientId) -> Result<&'a Client> {
-    let Some(client) = entry.clients.get(id) else {
-        return Err(unknown_client());
-    };
-    let client: &Client = client;
-    if let Err(refusal) = check_client(entry, client) {
-        return Err(Error::invalid_field("client_id", "no_password_login", refusal.explanation_at(client)));
-    }
-    if client.initiate_login_uri.is_none() && invitation_url(&entry.tenant.slug, client).is_none() {
-        let why = "the client has no URL that users can open; set its initiate_login_uri or client_uri";
-        return Err(Error::invalid_field("client_id", "no_url", why));
-    }
-    Ok(client)
 }

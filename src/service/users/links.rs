@@ -10,12 +10,13 @@ use hellojohn_store::pg::sources::identities::ProviderLink;
 use sha2::{Digest as _, Sha256};
 use uuid::Uuid;
 
+use super::UserService;
 use super::status::blocks;
-use super::{UserService, find_user, lock_user};
 use crate::Result;
+use crate::accounts::lookup::{find_user, lock_user};
 use crate::accounts::{LogoutCause, end_logins};
+use crate::audit::{AdminEvent, Administrator};
 use crate::sources::linker::{unlink_directory, unlink_provider, unlink_scim};
-use crate::users::{AdminEvent, Administrator};
 
 /// Names one link of an account. It is derived from the link, because links have no id of their own.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

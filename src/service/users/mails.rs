@@ -4,8 +4,9 @@ use hellojohn_control::Slug;
 use hellojohn_domain::accounts::user::UserId;
 use hellojohn_domain::delivery::mail_log::{MailFailures, UserMails};
 
-use super::{UserService, find_user};
+use super::UserService;
 use crate::Result;
+use crate::accounts::lookup::find_user;
 use crate::audit::Administrator;
 
 impl UserService {

@@ -17,8 +17,8 @@ use hellojohn_store::pg::roles::membership_requests::MembershipRequest;
 use uuid::Uuid;
 
 use super::UserService;
-use super::expiry::check_added_roles_expire;
 use crate::access::{AccessPoint, AccessRefusal, AccountFacts, FactSource, check_account};
+use crate::accounts::expiry::check_added_roles_expire;
 use crate::accounts::fields::FieldErrors;
 use crate::audit::{AccountAction, AccountEvent, AdminAction, AdminEvent, Administrator, Requester};
 use crate::sessions::BrowserUser;
@@ -105,7 +105,7 @@ impl UserService {
             return Ok(());
         }
         // The approvers know the user by the email address.
-        Box::pin(self.0.linker.check_owns_email(&mut work, &user, "email")).await.map_err(|error| {
+        Box::pin(self.0.accounts.check_owns_email(&mut work, &user, "email")).await.map_err(|error| {
             if error.code() == Code::ValidationFailed { Error::new(Code::EmailUnverified) } else { error }
         })?;
         let request = MembershipRequest {

@@ -44,11 +44,9 @@ use hellojohn_control::{ClientId, Slug, TenantEntry};
 use hellojohn_crypto::hash_pool::HashPool;
 use hellojohn_crypto::subject_key::SubjectHasher;
 use hellojohn_domain::accounts::user::{User, UserId};
-use hellojohn_domain::roles::role::Role;
 use hellojohn_domain::runtime::clock::Clock;
 use hellojohn_domain::runtime::opaque_arc::OpaqueArc;
 use hellojohn_domain::runtime::rng::Rng;
-use hellojohn_store::UnitOfWork;
 pub use import::access::ImportedAccess;
 pub use import::{ImportLine, ImportedLine, SubmittedLine, UserImport};
 pub use links::LinkId;
@@ -62,6 +60,7 @@ pub use scim::{ScimCaller, ScimChange, ScimResource};
 
 use crate::access::AccessPolicy;
 use crate::accounts::AccountChanges;
+use crate::accounts::lookup::{find_user, lock_user};
 use crate::accounts::settings::AccountSettings;
 use crate::audit::{AdminAction, AdminEvent, Administrator};
 use crate::delivery::MailWriter;
@@ -71,7 +70,7 @@ use crate::request::implied_tenant::{client_with_uuid, implied_tenant};
 use crate::sources::linker::AccountLinker;
 use crate::tokens::TokenIssuer;
 use crate::user_store::UserStores;
-use crate::{AdminRights, Code, Error, Principal, Result};
+use crate::{Code, Error, Principal, Result};
 
 /// The parts of a [`UserService`].
 #[derive(Debug)]
@@ -180,38 +179,4 @@ impl UserService {
     fn entry(&self, by: &Administrator, tenant: &Slug) -> Result<Arc<TenantEntry>> {
         by.rights.tenant(&self.0.plane.view(), tenant).cloned()
     }
-}
-
-/// Reads an account that is to be changed, and locks it until the unit of work ends. A change of its roles waits for that.
-///
-/// # Errors
-/// `user_not_found`; `forbidden` if the account has rights that the administrator lacks, or keeps them for longer.
-async fn lock_user(work: &mut UnitOfWork, by: &Administrator, id: UserId) -> Result<User> {
-    let user = work.users().find_for_update(id).await?.ok_or_else(|| user_not_found(work, id))?;
-    if let Some(tenant) = by.rights.own_tenant() {
-        let roles = work.roles().of_user(id).await?;
-        // These have no effect here, until the tenant is put into `ADMIN_TENANTS`.
-        let rights = if user.sys_admin || roles.iter().any(|role| role.as_str() == Role::ADMIN) {
-            AdminRights::Installation
-        } else {
-            AdminRights::Tenant(tenant.clone(), roles.iter().filter_map(Role::in_tenant).collect())
-        };
-        by.rights.check_covers(&rights)?;
-    }
-    if by.rights_expire_at.is_some() {
-        Box::pin(expiry::check_does_not_outlast(work, by, &user)).await?;
-    }
-    Ok(user)
-}
-
-/// Reads an account.
-async fn find_user(work: &mut UnitOfWork, id: UserId) -> Result<User> {
-    let user = work.users().find_by_id(id).await?;
-    user.ok_or_else(|| user_not_found(work, id))
-}
-
-/// Names the tenant, because a request without `tenant_id` searches that of its token.
-fn user_not_found(work: &UnitOfWork, id: UserId) -> Error {
-    let tenant = work.tenant().map_or("", Slug::as_str);
-    Error::new(Code::UserNotFound).detail(format!("the tenant {tenant} has no user {id}"))
 }

@@ -17,9 +17,9 @@ use hellojohn_store::pg::organizations::invitations::OrganizationInvitation;
 use hellojohn_texts::Language;
 use uuid::Uuid;
 
-use super::invite::{INVITATIONS_AT_ONCE, invited_client, no_mail_server, unknown_client};
 use super::organizations::find_organization;
 use super::{MemberSession, UserService};
+use crate::accounts::invitations::{INVITATIONS_AT_ONCE, invited_client, no_mail_server, unknown_client};
 use crate::audit::{AdminAction, AdminEvent, Administrator};
 use crate::delivery::mail::{COOL_DOWN, ORGANIZATION_INVITATION_LIFE, Recipient};
 use crate::delivery::{DAY, MailSamples};
@@ -92,7 +92,7 @@ impl UserService {
         let (event, object) = (manager.event(AdminAction::InviteToOrganization), named.to_string());
         let invited: Result<OrganizationInvitationBody> = Box::pin(async {
             let entry = self.entry_of_manager(manager)?;
-            let inviter = self.name_inviter(event.by, &entry.tenant.slug).await?;
+            let inviter = self.0.accounts.name_inviter(event.by, &entry.tenant.slug).await?;
             let (tenant, mut work) = (&entry.tenant, self.0.stores.begin(&entry.tenant).await?);
             let organization = self.lock_managed(&mut work, tenant, manager, named).await?;
             check_invited_client(&mut work, &entry, manager, new).await?;

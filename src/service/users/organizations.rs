@@ -13,13 +13,14 @@ use hellojohn_domain::organizations::{
 };
 use hellojohn_domain::runtime::rng;
 use hellojohn_domain::values::derived_slug::derive_slug;
+use hellojohn_domain::values::merge_patch::merge;
 use hellojohn_domain::values::pasted;
 use hellojohn_store::UnitOfWork;
 use hellojohn_store::pg::organizations::OrganizationQuery;
 use hellojohn_store::pg::organizations::members::OrganizationMemberQuery;
 
-use super::edit::merge;
-use super::{UserService, find_user, lock_user};
+use super::UserService;
+use crate::accounts::lookup::{find_user, lock_user};
 use crate::audit::{AdminAction, AdminEvent, Administrator};
 use crate::organizations::{LastOwner, LockedOrganization, organization_not_found, organization_settings};
 use crate::{Error, Result};
@@ -185,7 +186,7 @@ impl UserService {
             let locked =
                 LockedOrganization::lock(&mut work, &entry.tenant, named, self.0.clock.now()).await?;
             if change.by_email {
-                self.0.linker.check_owns_email(&mut work, &user, "email").await?;
+                self.0.accounts.check_owns_email(&mut work, &user, "email").await?;
             }
             let (member, action) = match locked.add_member(&mut work, id, &change.roles, None).await? {
                 Some(added) => (added, event.action),

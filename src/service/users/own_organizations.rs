@@ -115,7 +115,7 @@ impl UserService {
         let organization = Organization::new(id, slug_with_ending(name, id)?, name.to_owned(), now);
         let mut work = self.0.stores.begin(tenant).await?;
         // A stranger who has registered the address would leave the organization in its owner's account.
-        if self.0.linker.is_email_unproven(&mut work, &session.login.user).await? {
+        if self.0.accounts.is_email_unproven(&mut work, &session.login.user).await? {
             let why = "the email address was verified outside this account's session: open the link again while logged in, or reset the password";
             return Err(Error::new(Code::EmailUnverified).detail(why));
         }

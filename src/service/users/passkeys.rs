@@ -7,8 +7,9 @@ use hellojohn_store::pg::factors::passkeys::Passkey;
 use sha2::{Digest as _, Sha256};
 use uuid::Uuid;
 
-use super::{UserService, find_user, lock_user};
+use super::UserService;
 use crate::Result;
+use crate::accounts::lookup::{find_user, lock_user};
 use crate::accounts::{FactorChange, FactorChanger};
 use crate::audit::{AdminAction, AdminEvent, Administrator};
 

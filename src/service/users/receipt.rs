@@ -8,8 +8,9 @@ use hellojohn_domain::provisioning::{ProvisioningResult, RemoteState};
 use hellojohn_domain::users::leaver_receipt::ReceiptState;
 use hellojohn_store::pg::users::leaver_evidence::{ClientLogouts, OpenedClient};
 
-use super::{UserService, find_user};
+use super::UserService;
 use crate::Result;
+use crate::accounts::lookup::find_user;
 use crate::audit::Administrator;
 use crate::sessions::api_keys::{ListedApiKeys, read_api_keys};
 

@@ -6,7 +6,8 @@ use hellojohn_control::format::CLAIMS_FORMAT;
 use hellojohn_domain::accounts::user::{UserId, UserStatus};
 use hellojohn_domain::delivery::mail::MailKind;
 
-use super::{UserService, lock_user};
+use super::UserService;
+use crate::accounts::lookup::lock_user;
 use crate::audit::{AdminAction, AdminEvent, Administrator};
 use crate::tokens::authenticator::token_user_of;
 use crate::{Code, Error, Principal, Result};

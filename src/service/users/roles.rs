@@ -12,8 +12,9 @@ use hellojohn_domain::roles::role::{Permission, Role};
 use hellojohn_store::UnitOfWork;
 use serde_json::json;
 
-use super::expiry::{check_added_roles_expire, check_roles_do_not_outlast};
-use super::{UserService, find_user, lock_user};
+use super::UserService;
+use crate::accounts::expiry::{check_added_roles_expire, check_expiry, check_roles_do_not_outlast};
+use crate::accounts::lookup::{find_user, lock_user};
 use crate::audit::{AdminAction, AdminEvent, Administrator};
 use crate::{Code, Error, FieldError, Result};
 
@@ -84,7 +85,7 @@ impl UserService {
         let entry = self.entry(event.by, tenant)?;
         change.check(MAX_ROLES, RESERVED_ROLES, |role| role.is_system() && !self.may_have(&entry, role))?;
         self.check_known_to_all(&change.add)?;
-        self.check_expiry("until", until)?;
+        check_expiry(&self.0.plane.view(), "until", until, self.0.clock.now())?;
         if let Some(index) =
             change.add.iter().position(|role| entry.tenant.deleted_groups.contains(role.as_str()))
         {
@@ -94,7 +95,7 @@ impl UserService {
         let mut work = self.0.stores.begin(&entry.tenant).await?;
         let user = lock_user(&mut work, event.by, id).await?;
         if by_email && !change.add.is_empty() {
-            self.0.linker.check_owns_email(&mut work, &user, "add").await?;
+            self.0.accounts.check_owns_email(&mut work, &user, "add").await?;
         }
         let (now, before) = (self.0.clock.now(), work.roles().held(id).await?);
         let roles = work

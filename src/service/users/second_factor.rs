@@ -3,8 +3,9 @@
 use hellojohn_control::Slug;
 use hellojohn_domain::accounts::user::UserId;
 
-use super::{UserService, find_user, lock_user};
+use super::UserService;
 use crate::Result;
+use crate::accounts::lookup::{find_user, lock_user};
 use crate::accounts::{FactorChange, FactorChanger};
 use crate::audit::{AdminAction, AdminEvent, Administrator};
 

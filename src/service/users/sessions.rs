@@ -4,8 +4,9 @@ use hellojohn_control::Slug;
 use hellojohn_domain::accounts::user::UserId;
 use hellojohn_domain::sessions::refresh_token::{FamilyId, RevocationReason, Session};
 
-use super::{UserService, find_user, lock_user};
+use super::UserService;
 use crate::Result;
+use crate::accounts::lookup::{find_user, lock_user};
 use crate::accounts::{LogoutCause, end_logins};
 use crate::audit::{AdminAction, AdminEvent, Administrator};
 

@@ -8,9 +8,10 @@ use hellojohn_domain::accounts::user::{User, UserId, UserStatus};
 use hellojohn_store::UnitOfWork;
 use hellojohn_store::pg::sources::scim::ScimOwner;
 
-use super::expiry::check_account_does_not_outlast;
-use super::{UserService, find_user, lock_user};
-use crate::accounts::{LogoutCause, end_logins};
+use super::UserService;
+use crate::accounts::expiry::check_account_does_not_outlast;
+use crate::accounts::lookup::{find_user, lock_user};
+use crate::accounts::status::disable_locked;
 use crate::audit::{AdminAction, AdminEvent, Administrator};
 use crate::organizations::BoundSource;
 use crate::{Code, Error, Result};
@@ -31,17 +32,10 @@ impl UserService {
         let mut work = self.0.stores.begin(&entry.tenant).await?;
         lock_user(&mut work, event.by, id).await?;
         work.users().note_admin_block(id, true, self.0.clock.now()).await?;
-        self.disable_locked(&mut work, id).await?;
+        disable_locked(&mut work, id, self.0.clock.now()).await?;
         let user = find_user(&mut work, id).await?;
         self.0.stores.commit_with_audit(work, &[*event]).await?;
         Ok(user)
-    }
-
-    /// Disables an account whose row is locked.
-    pub(super) async fn disable_locked(&self, work: &mut UnitOfWork, id: UserId) -> Result<()> {
-        let (from, now) = ([UserStatus::Active, UserStatus::Locked], self.0.clock.now());
-        work.users().set_status(id, &from, UserStatus::Disabled, now).await?;
-        end_logins(work, id, LogoutCause::Disabled, now).await.map(drop)
     }
 
     /// Lifts the administrators' block. The account stays disabled while its SCIM source blocks it. Its old sessions stay ended, and a
@@ -62,7 +56,7 @@ impl UserService {
         let has_expired = before.is_expired_at(self.0.clock.now());
         if has_expired {
             // The job may not have ended the sessions yet.
-            self.disable_locked(&mut work, id).await?;
+            disable_locked(&mut work, id, self.0.clock.now()).await?;
             work.users().set_expiry(id, None).await?;
         }
         let now = self.0.clock.now();

@@ -4,8 +4,9 @@ use hellojohn_control::Slug;
 use hellojohn_domain::accounts::terms::UserTerms;
 use hellojohn_domain::accounts::user::UserId;
 
-use super::{UserService, find_user};
+use super::UserService;
 use crate::Result;
+use crate::accounts::lookup::find_user;
 use crate::audit::Administrator;
 use crate::login::terms::find_open_terms;
 

@@ -142,7 +142,7 @@ impl AccountLinker {
         // A company's source brings rights that are meant for the owner of the mailbox. Other providers bring none, and most
         // who confirm on another device have registered themselves, so they keep their password.
         let is_unproven = if claim.is_of_company {
-            self.is_email_unproven(work, user).await?
+            self.accounts.is_email_unproven(work, user).await?
         } else {
             !user.email_verified
         };

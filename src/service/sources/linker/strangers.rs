@@ -20,7 +20,7 @@ use crate::audit::Requester;
 use crate::factors::both_factors::has_both_factors;
 use crate::factors::has_own_factor;
 use crate::organizations::lock_organizations_first;
-use crate::{Code, Error, Result};
+use crate::{Code, Result};
 
 /// What a logged-in user's account loses when a mailed link proves the mailbox.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -32,13 +32,6 @@ pub enum StrangerCleanup {
 }
 
 impl AccountLinker {
-    /// Whether nothing shows that the account's user reads its mailbox. A link that was opened outside the account's
-    /// session confirms the email address, but a stranger may still have chosen the password.
-    pub(crate) async fn is_email_unproven(&self, work: &mut UnitOfWork, user: &User) -> Result<bool> {
-        Ok(!user.email_verified
-            || (work.users().owner_is_doubted(user.id).await? && self.may_be_a_strangers(work, user).await?))
-    }
-
     /// Follows the new password of a user who has shown the mailbox, and removes what a stranger may have added.
     /// `user` is the account from before. The caller must store `user.custom`.
     pub(crate) async fn shut_out_strangers(
@@ -48,12 +41,16 @@ impl AccountLinker {
         user: &mut User,
     ) -> Result<()> {
         let has_foreign_totp =
-            work.totp().is_unproven(user.id).await? && self.may_be_a_strangers(work, user).await?;
+            work.totp().is_unproven(user.id).await? && self.accounts.may_be_a_strangers(work, user).await?;
         if has_foreign_totp {
             self.remove_factors(work, tenant, user, FactorChange::RemoveAll).await?;
         }
         let (links, had_keys) = self.remove_unproven_login_methods(work, tenant, user).await?;
-        if !links.is_empty() || had_keys || has_foreign_totp || self.is_email_unproven(work, user).await? {
+        if !links.is_empty()
+            || had_keys
+            || has_foreign_totp
+            || self.accounts.is_email_unproven(work, user).await?
+        {
             // Consents, accepted terms and attributes may be a stranger's, too.
             work.consents().delete_all_of_user(user.id).await?;
             if tenant.settings.terms.is_some() {
@@ -81,7 +78,7 @@ impl AccountLinker {
                 || settings.social_providers.has(SourceKey::Attribute(name.clone()))
         });
         // An invited or imported user keeps the values that an administrator has set.
-        if can_be_chosen && self.may_be_a_strangers(work, user).await? {
+        if can_be_chosen && self.accounts.may_be_a_strangers(work, user).await? {
             let writable = WritableAttributes::of_user(work, tenant, user).await?;
             user.custom.retain(|name, _| !writable.allows(name));
             // A value outlasts a link that the stranger has ended.
@@ -143,7 +140,7 @@ impl AccountLinker {
         // Only a verified address lets the reader of the mailbox log in beside a stranger.
         if !user.email_verified
             || first == Some(FirstFactor::Passkey)
-            || !self.is_email_unproven(work, user).await?
+            || !self.accounts.is_email_unproven(work, user).await?
         {
             return Ok(StrangerCleanup::None);
         }
@@ -167,7 +164,7 @@ impl AccountLinker {
         session: &BrowserSession,
         requester: &Requester,
     ) -> Result<()> {
-        if !self.is_email_unproven(work, user).await? {
+        if !self.accounts.is_email_unproven(work, user).await? {
             return Ok(());
         }
         let (first, now) = (FirstFactor::from_amr(&session.amr), self.clock.now());
@@ -215,7 +212,7 @@ impl AccountLinker {
         for link in &links {
             unlink_provider(work, tenant, link, self.clock.now()).await?;
         }
-        let had_keys = self.may_be_a_strangers(work, user).await?
+        let had_keys = self.accounts.may_be_a_strangers(work, user).await?
             && self.remove_factors(work, tenant, user, FactorChange::RemoveUnproven).await?;
         Ok((links, had_keys))
     }
@@ -229,36 +226,6 @@ impl AccountLinker {
     ) -> Result<bool> {
         Box::pin(self.accounts.change_factor(work, tenant, user, change, FactorChanger::NewHolder(None)))
             .await
-    }
-
-    /// For a right that is meant for the owner of the account's email address.
-    ///
-    /// # Errors
-    /// `validation_failed` at `field` if a stranger may have registered with that address.
-    pub(crate) async fn check_owns_email(
-        &self,
-        work: &mut UnitOfWork,
-        user: &User,
-        field: &'static str,
-    ) -> Result<()> {
-        if !self.is_email_unproven(work, user).await? || !self.may_be_a_strangers(work, user).await? {
-            return Ok(());
-        }
-        let why = format!(
-            "{} is not confirmed by a logged-in user, so anybody may have registered it; \
-             if you know this account, select it in the list of users or add it by its id {}",
-            user.label(),
-            user.id
-        );
-        Err(Error::invalid_field(field, "email_unverified", why))
-    }
-
-    /// Only evidence rules a stranger out: a `sys:` role, a directory, an import, an administrator who made the account, or an owner
-    /// who confirmed the email address while logged in.
-    pub(crate) async fn may_be_a_strangers(&self, work: &mut UnitOfWork, user: &User) -> Result<bool> {
-        Ok(!(user.directory.is_some()
-            || self.access.is_administrator(work, user).await?
-            || work.users().owner_is_known(user.id).await?))
     }
 }
 

@@ -18,6 +18,7 @@ use hellojohn_store::pg::users::import::ImportDigest;
 use serde_json::json;
 use sha2::{Digest as _, Sha256};
 
+use crate::accounts::expiry::all_nodes_know_expiry;
 use crate::accounts::fields::FieldErrors;
 use crate::audit::Administrator;
 use crate::users::UserService;
@@ -129,7 +130,7 @@ impl UserService {
         if access.must_change_password && self.0.plane.view().format() < CLAIMS_FORMAT {
             findings.add("must_change_password", "upgrade_pending", UPGRADE_PENDING.to_owned());
         }
-        if access.has_expiry() && !self.all_nodes_know_expiry() {
+        if access.has_expiry() && !all_nodes_know_expiry(&self.0.plane.view()) {
             let field = if access.expires_at.is_some() { "expires_at" } else { "roles_expire_at" };
             findings.add(field, "upgrade_pending", UPGRADE_PENDING.to_owned());
         }

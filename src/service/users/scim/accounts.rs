@@ -17,6 +17,7 @@ use super::{ScimCaller, ScimResource};
 use crate::accounts::EmailChanger;
 use crate::accounts::creation::{AccountOrigin, create_account};
 use crate::accounts::default_groups::groups_from_source;
+use crate::accounts::status::disable_locked;
 use crate::accounts::usernames::AddressSource;
 use crate::audit::{AdminAction, AuditChanges};
 use crate::sources::linker::{EmailClaim, unlink_scim};
@@ -137,7 +138,7 @@ impl UserService {
                 .await?;
         }
         if !is_disabled {
-            self.disable_locked(work, user.id).await?;
+            disable_locked(work, user.id, self.0.clock.now()).await?;
         }
         Ok(!is_disabled)
     }

@@ -1,0 +1,44 @@
+//! Reads the account that an administrator names, and checks that the administrator may change it.
+
+use hellojohn_control::Slug;
+use hellojohn_domain::accounts::user::{User, UserId};
+use hellojohn_domain::roles::role::Role;
+use hellojohn_store::UnitOfWork;
+
+use super::expiry::check_does_not_outlast;
+use crate::audit::Administrator;
+use crate::{AdminRights, Code, Error, Result};
+
+/// Reads an account that is to be changed, and locks it until the unit of work ends. A change of its roles waits for that.
+///
+/// # Errors
+/// `user_not_found`; `forbidden` if the account has rights that the administrator lacks, or keeps them for longer.
+pub(crate) async fn lock_user(work: &mut UnitOfWork, by: &Administrator, id: UserId) -> Result<User> {
+    let user = work.users().find_for_update(id).await?.ok_or_else(|| user_not_found(work, id))?;
+    if let Some(tenant) = by.rights.own_tenant() {
+        let roles = work.roles().of_user(id).await?;
+        // These have no effect here, until the tenant is put into `ADMIN_TENANTS`.
+        let rights = if user.sys_admin || roles.iter().any(|role| role.as_str() == Role::ADMIN) {
+            AdminRights::Installation
+        } else {
+            AdminRights::Tenant(tenant.clone(), roles.iter().filter_map(Role::in_tenant).collect())
+        };
+        by.rights.check_covers(&rights)?;
+    }
+    if by.rights_expire_at.is_some() {
+        Box::pin(check_does_not_outlast(work, by, &user)).await?;
+    }
+    Ok(user)
+}
+
+/// Reads an account.
+pub(crate) async fn find_user(work: &mut UnitOfWork, id: UserId) -> Result<User> {
+    let user = work.users().find_by_id(id).await?;
+    user.ok_or_else(|| user_not_found(work, id))
+}
+
+/// Names the tenant, because a request without `tenant_id` searches that of its token.
+fn user_not_found(work: &UnitOfWork, id: UserId) -> Error {
+    let tenant = work.tenant().map_or("", Slug::as_str);
+    Error::new(Code::UserNotFound).detail(format!("the tenant {tenant} has no user {id}"))
+}
