@@ -19,6 +19,7 @@ pub mod own_account;
 pub mod pictures;
 pub mod provisioning;
 pub mod request;
+pub mod roles;
 pub mod saml;
 pub mod sessions;
 pub mod sources;

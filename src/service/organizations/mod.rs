@@ -1,8 +1,14 @@
 //! Organizations and their members. Administrators, owners and identity sources all change them through this module.
 
+mod administration;
+pub(crate) mod invitations;
 mod locked;
 mod member_login;
+pub(crate) mod own_organizations;
 mod sources;
+
+pub use self::invitations::{InvitationId, OrganizationManager};
+pub use self::own_organizations::MemberSession;
 
 use hellojohn_control::documents::{OrganizationSettings, Tenant};
 use hellojohn_domain::organizations::OrganizationRef;

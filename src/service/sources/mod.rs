@@ -3,3 +3,6 @@
 pub mod linker;
 pub(crate) mod mapped_attributes;
 pub mod providers;
+pub(crate) mod scim;
+
+pub use self::scim::{ScimCaller, ScimChange, ScimResource};

@@ -13,8 +13,9 @@ use hellojohn_control::documents::{Patch, Tenant, source_name};
 use hellojohn_domain::roles::role::Role;
 use hellojohn_service::audit::Administrator;
 use hellojohn_service::control_plane::{ControlPlaneService, DeletedDocument, TokenCleanup};
+use hellojohn_service::roles::NameChanges;
 use hellojohn_service::user_store::UserStores;
-use hellojohn_service::users::{NameChanges, UserService};
+use hellojohn_service::users::UserService;
 use hellojohn_service::{Code, WriteContext};
 use hellojohn_store::pg::roles::holders::RoleHolder;
 

@@ -10,7 +10,8 @@ use hellojohn_api::operations::organization_invitations::{
 use hellojohn_domain::accounts::email::Email;
 use hellojohn_domain::organizations::OrganizationRef;
 use hellojohn_service::audit::Administrator;
-use hellojohn_service::users::{InvitationId, OrganizationManager, UserService};
+use hellojohn_service::organizations::{InvitationId, OrganizationManager};
+use hellojohn_service::users::UserService;
 
 use crate::server::extract::{Extracted, JsonBody, Page, PageOf, QueryTenant, Segment};
 use crate::server::state::AppState;

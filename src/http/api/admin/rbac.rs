@@ -9,7 +9,8 @@ use hellojohn_api::operations::rbac::{
 use hellojohn_domain::accounts::user::UserId;
 use hellojohn_domain::roles::role::Role;
 use hellojohn_service::audit::Administrator;
-use hellojohn_service::users::{NameChanges, UserService};
+use hellojohn_service::roles::NameChanges;
+use hellojohn_service::users::UserService;
 
 use super::tenant_or_own::TenantOrOwn;
 use crate::server::extract::{Extracted, JsonBody, Page, PageOf, Query, Segment};

@@ -18,7 +18,8 @@ use hellojohn_domain::accounts::email::Email;
 use hellojohn_domain::accounts::user::UserId;
 use hellojohn_domain::organizations::OrganizationRef;
 use hellojohn_service::audit::Requester;
-use hellojohn_service::users::{InvitationId, OrganizationManager, UserService};
+use hellojohn_service::organizations::{InvitationId, OrganizationManager};
+use hellojohn_service::users::UserService;
 
 use crate::server::extract::{Caller, Extracted, JsonBody, Page, Segment};
 use crate::server::state::AppState;

@@ -12,8 +12,9 @@ use hellojohn_domain::organizations::{OrganizationRef, OrganizationStatus};
 use hellojohn_service::audit::Requester;
 use hellojohn_service::console::granted_setup_link;
 use hellojohn_service::oauth::Params;
-use hellojohn_service::organizations::organization_settings;
-use hellojohn_service::users::{InvitationId, MemberSession, OrganizationManager};
+use hellojohn_service::organizations::{
+    InvitationId, MemberSession, OrganizationManager, organization_settings,
+};
 use hellojohn_service::{Code, Error, Payload, Result};
 use hellojohn_texts::day;
 use minijinja::{Value, context};

@@ -8,7 +8,8 @@ use hellojohn_domain::organizations::OrganizationRef;
 use hellojohn_domain::roles::role::Role;
 use hellojohn_domain::sessions::api_key::ApiKeyId;
 use hellojohn_domain::sessions::refresh_token::FamilyId;
-use hellojohn_service::users::{InvitationId, LinkId, PasskeyId};
+use hellojohn_service::organizations::InvitationId;
+use hellojohn_service::users::{LinkId, PasskeyId};
 use hellojohn_service::{Code, Error};
 use uuid::Uuid;
 

@@ -14,8 +14,8 @@ use sha2::{Digest as _, Sha256};
 
 use super::draft::TenantDraft;
 use crate::audit::{AdminAction, AdminEvent, Administrator};
+use crate::roles::{NameChanges, check_permissions, write_permissions};
 use crate::user_store::UserStores;
-use crate::users::{NameChanges, check_permissions, write_permissions};
 use crate::{Error, Payload, Result};
 
 pub(super) async fn read_permissions(stores: &UserStores, tenant: &Tenant) -> Result<RolePermissions> {

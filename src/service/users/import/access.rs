@@ -21,8 +21,8 @@ use sha2::{Digest as _, Sha256};
 use crate::accounts::expiry::all_nodes_know_expiry;
 use crate::accounts::fields::FieldErrors;
 use crate::audit::Administrator;
+use crate::roles::user_roles::MAX_ROLES;
 use crate::users::UserService;
-use crate::users::roles::MAX_ROLES;
 use crate::{Error, Result};
 
 const UPGRADE_PENDING: &str = "older nodes cannot read this value; import it when the upgrade is complete";

@@ -14,13 +14,13 @@ use hellojohn_domain::runtime::rng;
 use hellojohn_domain::values::derived_slug::derive_slug;
 use hellojohn_domain::values::pasted;
 
-use super::UserService;
-use super::organizations::member_body;
+use super::administration::member_body;
 use crate::audit::{AdminAction, AdminEvent, Administrator, Requester};
 use crate::delivery::DAY;
 use crate::organizations::{LastOwner, LockedOrganization, MemberLogin, organization_settings};
 use crate::sessions::BrowserUser;
 use crate::tokens::authenticator::{TokenUser, token_user_of};
+use crate::users::UserService;
 use crate::{Code, Error, Principal, Result};
 
 const CREATIONS_PER_DAY: i64 = 10;
@@ -30,8 +30,8 @@ const SLUG_STEM: usize = 40;
 /// The session of a user who acts in their organizations.
 #[derive(Debug)]
 pub struct MemberSession {
-    pub(super) by: Administrator,
-    pub(super) login: MemberLogin,
+    pub(crate) by: Administrator,
+    pub(crate) login: MemberLogin,
 }
 
 impl UserService {

@@ -12,14 +12,14 @@ use hellojohn_domain::roles::role::{Permission, Role};
 use hellojohn_store::UnitOfWork;
 use serde_json::json;
 
-use super::UserService;
 use crate::accounts::expiry::{check_added_roles_expire, check_expiry, check_roles_do_not_outlast};
 use crate::accounts::lookup::{find_user, lock_user};
 use crate::audit::{AdminAction, AdminEvent, Administrator};
+use crate::users::UserService;
 use crate::{Code, Error, FieldError, Result};
 
 /// Most roles that an administrator can give a user. Groups do not count.
-pub(super) const MAX_ROLES: usize = 64;
+pub(crate) const MAX_ROLES: usize = 64;
 /// Most permissions of a role.
 const MAX_PERMISSIONS: usize = 256;
 const RESERVED: &str = "names that begin with sys: are reserved";
@@ -132,7 +132,7 @@ impl UserService {
 
     /// # Errors
     /// `upgrade_pending` for a role that a node of the first release could not read, or would not honour.
-    pub(super) fn check_known_to_all(&self, roles: &[Role]) -> Result<()> {
+    pub(crate) fn check_known_to_all(&self, roles: &[Role]) -> Result<()> {
         let (needed, format) = (APPLICATIONS_FORMAT, self.0.plane.view().format());
         let is_old = |role: &Role| role.is_known_to_first_release() && role.in_tenant().is_none();
         if format >= needed || roles.iter().all(is_old) {
@@ -221,7 +221,7 @@ pub(crate) async fn write_permissions(
 impl<T: Ord> NameChanges<T> {
     /// # Errors
     /// `validation_failed` for names in both lists, reserved names, and lists that are too long.
-    pub(super) fn check(
+    pub(crate) fn check(
         &self,
         max: usize,
         why_reserved: &'static str,

@@ -9,10 +9,11 @@ use hellojohn_domain::accounts::user::UserId;
 use hellojohn_domain::roles::role::Role;
 use hellojohn_store::pg::roles::holders::RoleHolder;
 
-use super::{NameChanges, UserService};
+use super::NameChanges;
 use crate::accounts::expiry::{check_added_roles_expire, check_expiry};
 use crate::accounts::lookup::lock_user;
 use crate::audit::{AdminAction, AdminEvent, Administrator};
+use crate::users::UserService;
 use crate::{Code, Result};
 
 /// Most users that one request adds, and most that it removes. Their logins wait for it.

@@ -19,10 +19,10 @@ use hellojohn_store::UnitOfWork;
 use hellojohn_store::pg::organizations::OrganizationQuery;
 use hellojohn_store::pg::organizations::members::OrganizationMemberQuery;
 
-use super::UserService;
 use crate::accounts::lookup::{find_user, lock_user};
 use crate::audit::{AdminAction, AdminEvent, Administrator};
 use crate::organizations::{LastOwner, LockedOrganization, organization_not_found, organization_settings};
+use crate::users::UserService;
 use crate::{Error, Result};
 
 impl UserService {

@@ -17,13 +17,14 @@ use hellojohn_store::pg::organizations::invitations::OrganizationInvitation;
 use hellojohn_texts::Language;
 use uuid::Uuid;
 
-use super::organizations::find_organization;
-use super::{MemberSession, UserService};
+use super::MemberSession;
+use super::administration::find_organization;
 use crate::accounts::invitations::{INVITATIONS_AT_ONCE, invited_client, no_mail_server, unknown_client};
 use crate::audit::{AdminAction, AdminEvent, Administrator};
 use crate::delivery::mail::{COOL_DOWN, ORGANIZATION_INVITATION_LIFE, Recipient};
 use crate::delivery::{DAY, MailSamples};
 use crate::organizations::{LockedOrganization, checked_member_roles, organization_settings};
+use crate::users::UserService;
 use crate::{Code, Error, Result};
 
 /// Invitations of one owner, to all of their organizations together.

@@ -21,12 +21,12 @@ use hellojohn_store::pg::sources::scim::ScimSearch;
 use serde_json::{Value, json};
 use uuid::Uuid;
 
-use super::UserService;
 use crate::access::check_tenant;
 use crate::audit::{AdminAction, AdminEvent, Administrator, Requester};
 use crate::organizations::BoundSource;
 use crate::request::long_work::parse_message;
 use crate::sources::mapped_attributes::log_left_out;
+use crate::users::UserService;
 use crate::{Code, Error, Result};
 
 /// Most bytes of a resource without its members.
