@@ -284,6 +284,7 @@ fn start_jobs(process: &ProcessHandles, life: &Lifecycle, assembled: &Assembled)
         control_plane: state.control_plane.clone(),
         login_service: login_service.clone(),
         users: state.users.clone(),
+        scim: state.scim.clone(),
         pictures: state.pictures.clone(),
         stores: state.stores.clone(),
         audit: AuditCopy::new(assembled.plane.clone(), state.stores.clone()),

@@ -55,13 +55,16 @@ use hellojohn_service::health::quorum_watch::QuorumWatch;
 use hellojohn_service::health::{HealthService, NodeWatches, Schema};
 use hellojohn_service::login::{LoginParts, LoginService};
 use hellojohn_service::oauth::{OAuthParts, OAuthService, OAuthSettings, ProvenSecrets};
+use hellojohn_service::organizations::{OrganizationParts, OrganizationService};
 use hellojohn_service::own_account::{OwnAccountParts, OwnAccountService};
 use hellojohn_service::pictures::PictureService;
 use hellojohn_service::provisioning::ProvisioningService;
 use hellojohn_service::request::limits::RateLimiter;
+use hellojohn_service::roles::{RoleParts, RoleService};
 use hellojohn_service::sessions::{SessionParts, Sessions};
 use hellojohn_service::sources::linker::AccountLinker;
 use hellojohn_service::sources::providers::SocialLogins;
+use hellojohn_service::sources::scim::{ScimParts, ScimService};
 use hellojohn_service::tokens::authenticator::Authenticator;
 use hellojohn_service::tokens::{TokenIssuer, TokenLifetimes};
 use hellojohn_service::user_store::UserStores;
@@ -295,13 +298,44 @@ impl Services {
             settings: Arc::clone(&settings),
             clock: Arc::clone(&clock),
         });
+        let organizations = OrganizationService::new(OrganizationParts {
+            accounts: accounts.clone(),
+            access: access.clone(),
+            plane: plane.clone(),
+            stores: stores.clone(),
+            mails: mails.clone(),
+            hasher: keyed.clone(),
+            clock: Arc::clone(&clock),
+            rng: Arc::clone(&rng),
+        });
+        let scim = ScimService::new(ScimParts {
+            accounts: accounts.clone(),
+            linker: linker.clone(),
+            access: access.clone(),
+            plane: plane.clone(),
+            stores: stores.clone(),
+            sealing: sealing.clone(),
+            hasher: keyed.clone(),
+            clock: Arc::clone(&clock),
+            rng: Arc::clone(&rng),
+        });
+        let roles = RoleService::new(RoleParts {
+            accounts: accounts.clone(),
+            access: access.clone(),
+            plane: plane.clone(),
+            stores: stores.clone(),
+            mails: mails.clone(),
+            tokens: Arc::clone(&tokens),
+            clock: Arc::clone(&clock),
+            rng: Arc::clone(&rng),
+        });
         let users = UserService::new(UserServiceParts {
             accounts,
             login: login_service.clone(),
             factors,
             linker,
             sealing: sealing.clone(),
-            keyed,
+            hasher: keyed,
             access: access.clone(),
             plane: plane.clone(),
             stores: stores.clone(),
@@ -420,6 +454,9 @@ impl Services {
             own_account,
             pictures,
             users,
+            organizations,
+            roles,
+            scim,
             oauth,
             console,
             inner_edge: console_edge.clone(),

@@ -26,6 +26,7 @@ use hellojohn_service::login::LoginService;
 use hellojohn_service::pictures::PictureService;
 use hellojohn_service::provisioning::ProvisioningService;
 use hellojohn_service::request::limits::RateLimiter;
+use hellojohn_service::sources::scim::ScimService;
 use hellojohn_service::user_store::UserStores;
 use hellojohn_service::users::UserService;
 use hellojohn_service::{Error, Result};
@@ -45,6 +46,8 @@ pub struct JobParts {
     pub login_service: LoginService,
     /// The accounts of users.
     pub users: UserService,
+    /// Inbound SCIM.
+    pub scim: ScimService,
     /// Uploaded pictures and logos.
     pub pictures: PictureService,
     /// The user databases.
@@ -199,7 +202,7 @@ pub const JOBS: &[Job] = jobs! {
     // Moves tenants to another database, one after the other.
     "moves", Leader, secs(1), minutes(24 * 60), None, |node| node.control_plane.run_moves(&node.stores);
     // Lets roles follow the groups of SCIM sources.
-    "scim", EveryNode, secs(20), minutes(10), None, |node| node.users.follow_scim_groups();
+    "scim", EveryNode, secs(20), minutes(10), None, |node| node.scim.follow_scim_groups();
     // Drops what this process derived from an older view: opened keys and connection pools of tenants.
     "view", EveryNode, secs(60), secs(10), View, |node| done(async move { follow_view(node) });
     // Folds recorded values into the histograms.

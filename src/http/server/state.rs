@@ -16,9 +16,12 @@ use hellojohn_service::events::webhooks::WebhookService;
 use hellojohn_service::events::{EventFeed, ListenerHub};
 use hellojohn_service::login::LoginService;
 use hellojohn_service::oauth::OAuthService;
+use hellojohn_service::organizations::OrganizationService;
 use hellojohn_service::own_account::OwnAccountService;
 use hellojohn_service::pictures::PictureService;
 use hellojohn_service::provisioning::ProvisioningService;
+use hellojohn_service::roles::RoleService;
+use hellojohn_service::sources::scim::ScimService;
 use hellojohn_service::user_store::UserStores;
 use hellojohn_service::users::UserService;
 
@@ -43,6 +46,12 @@ pub struct AppParts {
     pub own_account: OwnAccountService,
     /// Administration of users' accounts.
     pub users: UserService,
+    /// Organizations, their members and invitations.
+    pub organizations: OrganizationService,
+    /// Roles, permissions and the members of groups.
+    pub roles: RoleService,
+    /// Inbound SCIM.
+    pub scim: ScimService,
     /// Uploaded pictures and logos.
     pub pictures: PictureService,
     /// Clients: authorize, redeem, look at and revoke tokens.
@@ -110,6 +119,8 @@ part!(
     login_service: LoginService,
     own_account: OwnAccountService,
     users: UserService,
+    organizations: OrganizationService,
+    roles: RoleService,
     oauth: OAuthService,
     events: EventFeed,
     stores: UserStores,

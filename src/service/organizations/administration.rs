@@ -19,13 +19,14 @@ use hellojohn_store::UnitOfWork;
 use hellojohn_store::pg::organizations::OrganizationQuery;
 use hellojohn_store::pg::organizations::members::OrganizationMemberQuery;
 
+use super::{
+    LastOwner, LockedOrganization, OrganizationService, organization_not_found, organization_settings,
+};
 use crate::accounts::lookup::{find_user, lock_user};
 use crate::audit::{AdminAction, AdminEvent, Administrator};
-use crate::organizations::{LastOwner, LockedOrganization, organization_not_found, organization_settings};
-use crate::users::UserService;
 use crate::{Error, Result};
 
-impl UserService {
+impl OrganizationService {
     /// The next organizations by slug.
     ///
     /// # Errors

@@ -17,14 +17,14 @@ use hellojohn_store::pg::organizations::invitations::OrganizationInvitation;
 use hellojohn_texts::Language;
 use uuid::Uuid;
 
-use super::MemberSession;
 use super::administration::find_organization;
+use super::{
+    LockedOrganization, MemberSession, OrganizationService, checked_member_roles, organization_settings,
+};
 use crate::accounts::invitations::{INVITATIONS_AT_ONCE, invited_client, no_mail_server, unknown_client};
 use crate::audit::{AdminAction, AdminEvent, Administrator};
 use crate::delivery::mail::{COOL_DOWN, ORGANIZATION_INVITATION_LIFE, Recipient};
 use crate::delivery::{DAY, MailSamples};
-use crate::organizations::{LockedOrganization, checked_member_roles, organization_settings};
-use crate::users::UserService;
 use crate::{Code, Error, Result};
 
 /// Invitations of one owner, to all of their organizations together.
@@ -60,7 +60,7 @@ impl<'a> OrganizationManager<'a> {
     }
 }
 
-impl UserService {
+impl OrganizationService {
     /// The next open invitations by email address.
     ///
     /// # Errors
@@ -175,13 +175,13 @@ impl UserService {
             ));
         }
         let (now, invited_by) = (self.0.clock.now(), manager.owner());
-        let counter = self.0.keyed.hash(&[b"organization_invitations", email.key().as_bytes()]);
+        let counter = self.0.hasher.hash(&[b"organization_invitations", email.key().as_bytes()]);
         if work.count_message(&counter, COOL_DOWN, now).await?.0 > INVITATIONS_AT_ONCE {
             let why = "this email address has just been invited; try again in a minute";
             return Err(Error::new(Code::TooManyRequests).detail(why));
         }
         if let Some(owner) = invited_by {
-            let counter = self.0.keyed.hash(&[b"invitations_of_owner", owner.0.as_bytes()]);
+            let counter = self.0.hasher.hash(&[b"invitations_of_owner", owner.0.as_bytes()]);
             if work.count_message(&counter, DAY, now).await?.0 > INVITATIONS_PER_DAY {
                 let why = format!("an owner can send {INVITATIONS_PER_DAY} invitations a day");
                 return Err(Error::new(Code::TooManyRequests).detail(why));

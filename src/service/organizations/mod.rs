@@ -1,22 +1,76 @@
 //! Organizations and their members. Administrators, owners and identity sources all change them through this module.
+//!
+//! [`OrganizationService`] has the use cases: `administration` for administrators, `own_organizations` for members and
+//! owners, and `invitations` for both. Each change goes through [`LockedOrganization`], which keeps the last owner and ends
+//! tokens. `member_login` says who may manage an organization as its owner. `sources` changes members for a source.
+//!
+//! It may use `accounts`, `sessions`, `delivery` and `access`. It never logs a user in, and never writes to the control plane.
 
 mod administration;
-pub(crate) mod invitations;
+mod invitations;
 mod locked;
 mod member_login;
-pub(crate) mod own_organizations;
+mod own_organizations;
 mod sources;
 
-pub use self::invitations::{InvitationId, OrganizationManager};
-pub use self::own_organizations::MemberSession;
+use std::sync::Arc;
 
+use hellojohn_cluster::ControlPlane;
 use hellojohn_control::documents::{OrganizationSettings, Tenant};
+use hellojohn_control::{Slug, TenantEntry};
+use hellojohn_crypto::subject_key::SubjectHasher;
 use hellojohn_domain::organizations::OrganizationRef;
+use hellojohn_domain::runtime::clock::Clock;
+use hellojohn_domain::runtime::opaque_arc::OpaqueArc;
+use hellojohn_domain::runtime::rng::Rng;
+pub use invitations::{InvitationId, OrganizationManager};
 pub use locked::{LastOwner, LockedOrganization};
 pub(crate) use member_login::MemberLogin;
+pub use own_organizations::MemberSession;
 pub(crate) use sources::{BoundSource, lock_organizations_first, take_mapped_roles};
 
+use crate::access::AccessPolicy;
+use crate::accounts::AccountChanges;
+use crate::audit::Administrator;
+use crate::delivery::MailWriter;
+use crate::user_store::UserStores;
 use crate::{Code, Error, Result};
+
+/// The parts of an [`OrganizationService`].
+#[derive(Debug)]
+pub struct OrganizationParts {
+    /// Knows whether a stranger may hold an account, and names inviters.
+    pub accounts: AccountChanges,
+    /// Decides who gets in.
+    pub access: AccessPolicy,
+    /// Tenants.
+    pub plane: ControlPlane,
+    /// The user databases.
+    pub stores: UserStores,
+    /// Knows whether a tenant has a mail server.
+    pub mails: MailWriter,
+    /// Hashes the keys under which invitations and new organizations are counted.
+    pub hasher: SubjectHasher,
+    /// The clock.
+    pub clock: Arc<dyn Clock>,
+    /// Randomness.
+    pub rng: Arc<dyn Rng>,
+}
+
+/// What administrators, owners and members do with organizations. Cheap to clone.
+#[derive(Debug, Clone)]
+pub struct OrganizationService(OpaqueArc<OrganizationParts>);
+
+impl OrganizationService {
+    /// A service made of `parts`.
+    pub fn new(parts: OrganizationParts) -> Self {
+        Self(OpaqueArc::new(parts))
+    }
+
+    fn entry(&self, by: &Administrator, tenant: &Slug) -> Result<Arc<TenantEntry>> {
+        by.rights.tenant(&self.0.plane.view(), tenant).cloned()
+    }
+}
 
 /// The tenant's settings for organizations.
 ///

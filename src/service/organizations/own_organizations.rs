@@ -15,12 +15,11 @@ use hellojohn_domain::values::derived_slug::derive_slug;
 use hellojohn_domain::values::pasted;
 
 use super::administration::member_body;
+use super::{LastOwner, LockedOrganization, MemberLogin, OrganizationService, organization_settings};
 use crate::audit::{AdminAction, AdminEvent, Administrator, Requester};
 use crate::delivery::DAY;
-use crate::organizations::{LastOwner, LockedOrganization, MemberLogin, organization_settings};
 use crate::sessions::BrowserUser;
 use crate::tokens::authenticator::{TokenUser, token_user_of};
-use crate::users::UserService;
 use crate::{Code, Error, Principal, Result};
 
 const CREATIONS_PER_DAY: i64 = 10;
@@ -30,11 +29,11 @@ const SLUG_STEM: usize = 40;
 /// The session of a user who acts in their organizations.
 #[derive(Debug)]
 pub struct MemberSession {
-    pub(crate) by: Administrator,
-    pub(crate) login: MemberLogin,
+    pub(super) by: Administrator,
+    pub(super) login: MemberLogin,
 }
 
-impl UserService {
+impl OrganizationService {
     /// # Errors
     /// `invalid_token`, `organizations_off`.
     pub fn member_session_of_browser(
@@ -121,7 +120,7 @@ impl UserService {
         }
         session.login.check_may_create(&self.0.access, &mut work).await?;
         let locked = LockedOrganization::create(&mut work, tenant, organization.clone()).await?;
-        let counter = self.0.keyed.hash(&[b"own_organizations", user.0.as_bytes()]);
+        let counter = self.0.hasher.hash(&[b"own_organizations", user.0.as_bytes()]);
         if work.count_message(&counter, DAY, now).await?.0 > CREATIONS_PER_DAY {
             let why = format!("a user can create {CREATIONS_PER_DAY} organizations a day");
             return Err(Error::new(Code::TooManyRequests).detail(why));

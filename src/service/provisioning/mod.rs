@@ -3,6 +3,15 @@
 //! It sends state, not events. Triggers mark the users who have changed, and a pass compares all users after a change of
 //! the configuration, and once a day. `goals` computes what an application should have of a user. `sender` stores that,
 //! and `accounts` and `memberships` send the difference. Any node sends, but only one to each application at a time.
+//!
+//! 1. Triggers add a row to `provisioning_marks` when a user or a role changes. A change of the tenant or the client starts a
+//!    pass, and so does each day.
+//! 2. The job `provisioning` takes the application's lease. It computes each user's goal by the access decision, and stores it
+//!    in `provisioned_users`. It counts the removals before it sends one.
+//! 3. `accounts` sends the difference between the goal and what the application has confirmed. It counts the attempt first, so
+//!    the next sender knows that a request may have arrived.
+//!
+//! It may use `access` and `user_store`. It never changes a user's account here.
 
 mod accounts;
 mod administration;

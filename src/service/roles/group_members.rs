@@ -9,17 +9,16 @@ use hellojohn_domain::accounts::user::UserId;
 use hellojohn_domain::roles::role::Role;
 use hellojohn_store::pg::roles::holders::RoleHolder;
 
-use super::NameChanges;
+use super::{NameChanges, RoleService};
 use crate::accounts::expiry::{check_added_roles_expire, check_expiry};
 use crate::accounts::lookup::lock_user;
 use crate::audit::{AdminAction, AdminEvent, Administrator};
-use crate::users::UserService;
 use crate::{Code, Result};
 
 /// Most users that one request adds, and most that it removes. Their logins wait for it.
 const MAX_CHANGED_MEMBERS: usize = 200;
 
-impl UserService {
+impl RoleService {
     /// The next roles and groups by name.
     ///
     /// # Errors

@@ -16,12 +16,12 @@ use hellojohn_store::UnitOfWork;
 use hellojohn_store::pg::roles::membership_requests::MembershipRequest;
 use uuid::Uuid;
 
+use super::RoleService;
 use crate::access::{AccessPoint, AccessRefusal, AccountFacts, FactSource, check_account};
 use crate::accounts::expiry::check_added_roles_expire;
 use crate::accounts::fields::FieldErrors;
 use crate::audit::{AccountAction, AccountEvent, AdminAction, AdminEvent, Administrator, Requester};
 use crate::sessions::BrowserUser;
-use crate::users::UserService;
 use crate::{AdminRights, Code, Error, Result};
 
 /// How long a request waits. The user cannot ask for the same group again meanwhile.
@@ -41,7 +41,7 @@ pub struct RequestableGroup {
     pub is_declined: bool,
 }
 
-impl UserService {
+impl RoleService {
     /// The groups that this user can ask for. Empty unless the client refuses the user for the lack of a group.
     ///
     /// # Errors

@@ -1,7 +1,68 @@
+//! Who has which role or group, and which permissions a role gives. All of it lies in the user database, and needs no quorum.
+//!
+//! `user_roles`, `permissions` and `group_members` are for administrators. In `membership_requests` a user asks for a group,
+//! and an approver decides. The groups themselves are settings of the tenant, which `control_plane` writes.
+//!
+//! It may use `accounts`, `sessions`, `delivery` and `access`. It never writes to the control plane.
+
 mod group_members;
-pub(crate) mod membership_requests;
-pub(crate) mod user_roles;
+mod membership_requests;
+mod name_changes;
+mod permissions;
+mod user_roles;
+
+use std::sync::Arc;
+
+use hellojohn_cluster::ControlPlane;
+use hellojohn_control::{Slug, TenantEntry};
+use hellojohn_domain::runtime::clock::Clock;
+use hellojohn_domain::runtime::opaque_arc::OpaqueArc;
+use hellojohn_domain::runtime::rng::Rng;
 
 pub use self::membership_requests::RequestableGroup;
-pub use self::user_roles::NameChanges;
-pub(crate) use self::user_roles::{check_permissions, write_permissions};
+pub use self::name_changes::NameChanges;
+pub(crate) use self::permissions::{check_permissions, write_permissions};
+pub(crate) use self::user_roles::{MAX_ROLES, check_known_to_all};
+use crate::Result;
+use crate::access::AccessPolicy;
+use crate::accounts::AccountChanges;
+use crate::audit::Administrator;
+use crate::delivery::MailWriter;
+use crate::tokens::TokenIssuer;
+use crate::user_store::UserStores;
+
+/// The parts of a [`RoleService`].
+#[derive(Debug)]
+pub struct RoleParts {
+    /// Knows whether a stranger may hold an account.
+    pub accounts: AccountChanges,
+    /// Decides who gets in.
+    pub access: AccessPolicy,
+    /// Tenants.
+    pub plane: ControlPlane,
+    /// The user databases.
+    pub stores: UserStores,
+    /// Writes the mails about membership requests.
+    pub mails: MailWriter,
+    /// Knows which tenants have administrators.
+    pub tokens: Arc<TokenIssuer>,
+    /// The clock.
+    pub clock: Arc<dyn Clock>,
+    /// Randomness.
+    pub rng: Arc<dyn Rng>,
+}
+
+/// The roles and groups of users, and the permissions of roles. Cheap to clone.
+#[derive(Debug, Clone)]
+pub struct RoleService(OpaqueArc<RoleParts>);
+
+impl RoleService {
+    /// A service made of `parts`.
+    pub fn new(parts: RoleParts) -> Self {
+        Self(OpaqueArc::new(parts))
+    }
+
+    fn entry(&self, by: &Administrator, tenant: &Slug) -> Result<Arc<TenantEntry>> {
+        by.rights.tenant(&self.0.plane.view(), tenant).cloned()
+    }
+}

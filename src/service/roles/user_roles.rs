@@ -1,41 +1,25 @@
-//! Administer roles of users and permissions of roles. Tokens that are issued afterwards have them. The roles of administrators
+//! Administer the roles of users. Tokens that are issued afterwards have them. The roles of administrators
 //! end at once, because each administrative request checks them in the database.
-
-use std::collections::BTreeSet;
 
 use hellojohn_api::operations::rbac::RolesAnswer;
 use hellojohn_control::format::APPLICATIONS_FORMAT;
-use hellojohn_control::{Reject, Slug, TenantEntry, Timestamp};
+use hellojohn_control::{Reject, Slug, TenantEntry, Timestamp, View};
 use hellojohn_domain::accounts::user::UserId;
-use hellojohn_domain::events::{EventType, NewEvent};
-use hellojohn_domain::roles::role::{Permission, Role};
-use hellojohn_store::UnitOfWork;
-use serde_json::json;
+use hellojohn_domain::roles::role::Role;
 
+use super::name_changes::check_count;
+use super::{NameChanges, RoleService};
 use crate::accounts::expiry::{check_added_roles_expire, check_expiry, check_roles_do_not_outlast};
 use crate::accounts::lookup::{find_user, lock_user};
 use crate::audit::{AdminAction, AdminEvent, Administrator};
-use crate::users::UserService;
-use crate::{Code, Error, FieldError, Result};
+use crate::{Code, Error, Result};
 
 /// Most roles that an administrator can give a user. Groups do not count.
 pub(crate) const MAX_ROLES: usize = 64;
-/// Most permissions of a role.
-const MAX_PERMISSIONS: usize = 256;
-const RESERVED: &str = "names that begin with sys: are reserved";
 const RESERVED_ROLES: &str = "names that begin with sys: are reserved: sys:admin is for the tenants of ADMIN_TENANTS; \
     sys:tenant-admin, sys:tenant-support and sys:tenant-auditor are for all others";
 
-/// Names to add and to remove. No name may be in both lists.
-#[derive(Debug, Clone, Default)]
-pub struct NameChanges<T> {
-    /// Names to add. Ignored if present.
-    pub add: Vec<T>,
-    /// Names to remove. Ignored if absent.
-    pub remove: Vec<T>,
-}
-
-impl UserService {
+impl RoleService {
     /// The roles of an account, ordered by name.
     ///
     /// # Errors
@@ -84,7 +68,7 @@ impl UserService {
     ) -> Result<RolesAnswer> {
         let entry = self.entry(event.by, tenant)?;
         change.check(MAX_ROLES, RESERVED_ROLES, |role| role.is_system() && !self.may_have(&entry, role))?;
-        self.check_known_to_all(&change.add)?;
+        check_known_to_all(&self.0.plane.view(), &change.add)?;
         check_expiry(&self.0.plane.view(), "until", until, self.0.clock.now())?;
         if let Some(index) =
             change.add.iter().position(|role| entry.tenant.deleted_groups.contains(role.as_str()))
@@ -129,135 +113,20 @@ impl UserService {
             None => role.as_str() == Role::ADMIN && self.0.tokens.has_administrators(entry),
         }
     }
-
-    /// # Errors
-    /// `upgrade_pending` for a role that a node of the first release could not read, or would not honour.
-    pub(crate) fn check_known_to_all(&self, roles: &[Role]) -> Result<()> {
-        let (needed, format) = (APPLICATIONS_FORMAT, self.0.plane.view().format());
-        let is_old = |role: &Role| role.is_known_to_first_release() && role.in_tenant().is_none();
-        if format >= needed || roles.iter().all(is_old) {
-            return Ok(());
-        }
-        Err(Error::new(Code::UpgradePending).detail(Reject::UpgradePending { needed, format }.to_string()))
-    }
-
-    /// The permissions of a role, ordered by name. An unknown role has none.
-    ///
-    /// # Errors
-    /// `tenant_not_found`, `storage_unavailable`.
-    pub async fn permissions_of_role(
-        &self,
-        by: &Administrator,
-        tenant: &Slug,
-        role: &Role,
-    ) -> Result<Vec<Permission>> {
-        let entry = self.entry(by, tenant)?;
-        let mut work = self.0.stores.read(&entry.tenant).await?;
-        let permissions = work.roles().of_role(role).await?;
-        work.commit().await?;
-        Ok(permissions)
-    }
-
-    /// Adds and removes permissions of a role. Returns its permissions.
-    ///
-    /// # Errors
-    /// `tenant_not_found`; `validation_failed` for a permission in both lists, a reserved one, a reserved role, or too many
-    /// permissions; `upgrade_pending`; `storage_unavailable`.
-    pub async fn change_permissions(
-        &self,
-        by: &Administrator,
-        tenant: &Slug,
-        role: &Role,
-        change: &NameChanges<Permission>,
-    ) -> Result<Vec<Permission>> {
-        let event = AdminEvent::of_tenant(by, AdminAction::ChangePermissions, tenant).to(role.as_str());
-        self.0
-            .stores
-            .audit_refusal(&event, self.try_change_permissions(&event, tenant, role, change).await)
-            .await
-    }
-
-    async fn try_change_permissions(
-        &self,
-        event: &AdminEvent<'_>,
-        tenant: &Slug,
-        role: &Role,
-        change: &NameChanges<Permission>,
-    ) -> Result<Vec<Permission>> {
-        let entry = self.entry(event.by, tenant)?;
-        check_permissions(role, change)?;
-        self.check_known_to_all(std::slice::from_ref(role))?;
-        let mut work = self.0.stores.begin(&entry.tenant).await?;
-        let permissions = write_permissions(&mut work, role, change, self.0.clock.now()).await?;
-        self.0.stores.commit_with_audit(work, &[*event]).await?;
-        Ok(permissions)
-    }
 }
 
 /// # Errors
-/// `invalid_parameter` for a reserved role; `validation_failed`.
-pub(crate) fn check_permissions(role: &Role, change: &NameChanges<Permission>) -> Result<()> {
-    if role.is_system() {
-        return Err(Error::bad_input(Code::InvalidParameter, "a reserved role has no permissions"));
+/// `upgrade_pending` for a role that a node of the first release could not read, or would not honour.
+pub(crate) fn check_known_to_all(view: &View, roles: &[Role]) -> Result<()> {
+    let (needed, format) = (APPLICATIONS_FORMAT, view.format());
+    let is_old = |role: &Role| role.is_known_to_first_release() && role.in_tenant().is_none();
+    if format >= needed || roles.iter().all(is_old) {
+        return Ok(());
     }
-    change.check(MAX_PERMISSIONS, RESERVED, Permission::is_system)
-}
-
-/// Writes a checked change with its event. Returns the role's permissions.
-pub(crate) async fn write_permissions(
-    work: &mut UnitOfWork,
-    role: &Role,
-    change: &NameChanges<Permission>,
-    now: Timestamp,
-) -> Result<Vec<Permission>> {
-    let permissions = work.roles().change_role(role, &change.add, &change.remove, now).await?;
-    check_count(permissions.len(), MAX_PERMISSIONS, "permissions")?;
-    work.report(|tenant| {
-        NewEvent::new(tenant, EventType::RoleChanged, None, json!({"role": role, "permissions": permissions}))
-    });
-    Ok(permissions)
-}
-
-impl<T: Ord> NameChanges<T> {
-    /// # Errors
-    /// `validation_failed` for names in both lists, reserved names, and lists that are too long.
-    pub(crate) fn check(
-        &self,
-        max: usize,
-        why_reserved: &'static str,
-        reserved: impl Fn(&T) -> bool,
-    ) -> Result<()> {
-        let mut errors = Vec::new();
-        for (field, list) in [("add", &self.add), ("remove", &self.remove)] {
-            if list.len() > max {
-                errors.push(FieldError::new(field, "too_many", format!("must have at most {max} names")));
-            }
-        }
-        for (index, name) in self.add.iter().enumerate() {
-            if reserved(name) {
-                errors.push(FieldError::new(format!("add[{index}]"), "reserved", why_reserved));
-            }
-        }
-        let added: BTreeSet<&T> = self.add.iter().collect();
-        for (index, name) in self.remove.iter().enumerate() {
-            if added.contains(name) {
-                let message = "is also to be added";
-                errors.push(FieldError::new(format!("remove[{index}]"), "contradiction", message));
-            }
-        }
-        if errors.is_empty() { Ok(()) } else { Err(Error::invalid(errors)) }
-    }
+    Err(Error::new(Code::UpgradePending).detail(Reject::UpgradePending { needed, format }.to_string()))
 }
 
 fn without_deleted_groups(entry: &TenantEntry, mut roles: Vec<Role>) -> Vec<Role> {
     roles.retain(|role| !entry.tenant.deleted_groups.contains(role.as_str()));
     roles
-}
-
-fn check_count(count: usize, max: usize, what: &str) -> Result<()> {
-    if count <= max {
-        return Ok(());
-    }
-    let message = format!("there would be {count} {what}, and there may be {max}; remove others first");
-    Err(Error::invalid_field("add", "too_many", message))
 }

@@ -1,8 +1,11 @@
 //! Identity providers, directories and SCIM sources: which account an outside identity gets, and what they may fill.
+//!
+//! `linker` decides which account belongs to an outside identity. `mapped_attributes` fills attributes from all three kinds
+//! of source. `providers` knows the identity providers of a tenant. `scim` serves the requests of SCIM sources.
+//!
+//! It may use `organizations`, `accounts`, `factors` and `access`. It never starts a session: the logins lie above it.
 
 pub mod linker;
 pub(crate) mod mapped_attributes;
 pub mod providers;
-pub(crate) mod scim;
-
-pub use self::scim::{ScimCaller, ScimChange, ScimResource};
+pub mod scim;

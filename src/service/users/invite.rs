@@ -82,7 +82,7 @@ impl UserService {
         } else {
             None
         };
-        let counter = self.0.keyed.hash(&[b"invitations", user.email.key().as_bytes()]);
+        let counter = self.0.hasher.hash(&[b"invitations", user.email.key().as_bytes()]);
         if !work.mail_tokens().issue(&link.token, now).await?
             || work.count_message(&counter, COOL_DOWN, now).await?.0 > INVITATIONS_AT_ONCE
         {

@@ -3,6 +3,10 @@
 //! The caller has checked that the administrator may do the task; each use case checks the tenant, and refuses others with
 //! `forbidden`. It reads the accounts of that tenant only, so the id
 //! of another tenant's account is not found. Every change has an audit event.
+//!
+//! Roles, organizations and SCIM have their own folders. What they share with this one lies in `accounts`.
+//!
+//! It may use `accounts`, `sources`, `roles`, the logins and `own_account`. It never writes to the control plane.
 
 mod access_lists;
 mod api_keys;
@@ -67,12 +71,12 @@ pub struct UserServiceParts {
     pub login: LoginService,
     /// Knows the second factors of accounts.
     pub factors: SecondFactors,
-    /// Links accounts to SCIM sources.
+    /// Removes the login methods that a stranger may have added.
     pub linker: AccountLinker,
-    /// Opens the tokens of SCIM sources.
+    /// Names the master keys under which imported TOTP secrets are encrypted.
     pub sealing: Sealing,
-    /// Names the jobs of SCIM sources.
-    pub keyed: SubjectHasher,
+    /// Hashes the keys under which invitations are counted.
+    pub hasher: SubjectHasher,
     /// Decides who gets in.
     pub access: AccessPolicy,
     /// Tenants.
@@ -83,7 +87,7 @@ pub struct UserServiceParts {
     pub mails: MailWriter,
     /// Hashes passwords.
     pub hashes: Arc<HashPool>,
-    /// Knows which tenants have administrators.
+    /// Previews claims, and knows the lifetimes of tokens.
     pub tokens: Arc<TokenIssuer>,
     /// Rules for passwords.
     pub settings: Arc<AccountSettings>,

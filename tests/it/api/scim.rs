@@ -304,7 +304,7 @@ async fn only_mapped_groups_give_roles() {
     for (role, expected) in [(json!("boss"), json!(["boss"])), (Value::Null, json!([]))] {
         source.set(json!({"groupRoles": {"owner": role}})).await;
         make_due(&world.db).await;
-        world.state.users.follow_scim_groups().await.unwrap();
+        world.state.scim.follow_scim_groups().await.unwrap();
         assert_eq!(roles(&world, &admin, &id).await, expected);
     }
     let map = json!({"settings": {"scimSources": {"hr": {"groupRoles": {"owner": "sys:admin"}}}}});

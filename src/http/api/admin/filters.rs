@@ -7,7 +7,7 @@ use hellojohn_control::Slug;
 use hellojohn_domain::accounts::email::Email;
 use hellojohn_domain::organizations::OrganizationRef;
 use hellojohn_service::audit::Administrator;
-use hellojohn_service::users::UserService;
+use hellojohn_service::organizations::OrganizationService;
 use hellojohn_service::{Code, Error};
 use hellojohn_store::pg::users::criteria::UserCriterion;
 
@@ -21,13 +21,13 @@ pub(super) fn parse_email_filter(value: Option<String>) -> Result<Option<Email>,
 
 /// Looks the organization up first. With its id, PostgreSQL can tell a small organization from a large one.
 pub(super) async fn find_organization_filter(
-    users: &UserService,
+    organizations: &OrganizationService,
     by: &Administrator,
     tenant: &Slug,
     named: Option<&OrganizationRef>,
 ) -> Result<Option<UserCriterion>, Error> {
     let Some(named) = named else { return Ok(None) };
-    let organization = Box::pin(users.read_organization(by, tenant, named)).await?;
+    let organization = Box::pin(organizations.read_organization(by, tenant, named)).await?;
     Ok(Some(UserCriterion::Organization(organization.id)))
 }
 

@@ -13,9 +13,8 @@ use hellojohn_control::documents::{Patch, Tenant, source_name};
 use hellojohn_domain::roles::role::Role;
 use hellojohn_service::audit::Administrator;
 use hellojohn_service::control_plane::{ControlPlaneService, DeletedDocument, TokenCleanup};
-use hellojohn_service::roles::NameChanges;
+use hellojohn_service::roles::{NameChanges, RoleService};
 use hellojohn_service::user_store::UserStores;
-use hellojohn_service::users::UserService;
 use hellojohn_service::{Code, WriteContext};
 use hellojohn_store::pg::roles::holders::RoleHolder;
 
@@ -111,13 +110,13 @@ async fn rename(
 }
 
 async fn members(
-    State(users): State<UserService>,
+    State(roles): State<RoleService>,
     Extracted(by): Extracted<Administrator>,
     Segment(slug): Segment<Slug>,
     Segment(GroupName(name)): Segment<GroupName>,
     page: Page,
 ) -> ApiResult<Json<PageOf<GroupMember>>> {
-    let found = users.list_members(&by, &slug, &name, page.after(str::parse)?, page.limit + 1).await?;
+    let found = roles.list_members(&by, &slug, &name, page.after(str::parse)?, page.limit + 1).await?;
     let member = |RoleHolder { user, sources, expires_at }| GroupMember {
         id: user.id.to_string(),
         email: user.label().to_owned(),
@@ -129,12 +128,12 @@ async fn members(
 }
 
 async fn change_members(
-    State(users): State<UserService>,
+    State(roles): State<RoleService>,
     Extracted(by): Extracted<Administrator>,
     Segment(slug): Segment<Slug>,
     Segment(GroupName(name)): Segment<GroupName>,
     JsonBody(GroupMemberChange { add, remove, by_email, until }): JsonBody<GroupMemberChange>,
 ) -> ApiResult<StatusCode> {
-    users.change_members(&by, &slug, &name, &NameChanges { add, remove }, by_email, until).await?;
+    roles.change_members(&by, &slug, &name, &NameChanges { add, remove }, by_email, until).await?;
     Ok(StatusCode::NO_CONTENT)
 }

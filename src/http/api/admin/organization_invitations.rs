@@ -10,8 +10,7 @@ use hellojohn_api::operations::organization_invitations::{
 use hellojohn_domain::accounts::email::Email;
 use hellojohn_domain::organizations::OrganizationRef;
 use hellojohn_service::audit::Administrator;
-use hellojohn_service::organizations::{InvitationId, OrganizationManager};
-use hellojohn_service::users::UserService;
+use hellojohn_service::organizations::{InvitationId, OrganizationManager, OrganizationService};
 
 use crate::server::extract::{Extracted, JsonBody, Page, PageOf, QueryTenant, Segment};
 use crate::server::state::AppState;
@@ -25,14 +24,15 @@ pub(super) fn surface() -> Surface<AppState> {
 }
 
 async fn list(
-    State(users): State<UserService>,
+    State(organizations): State<OrganizationService>,
     Extracted(by): Extracted<Administrator>,
     QueryTenant(tenant): QueryTenant,
     Segment(named): Segment<OrganizationRef>,
     page: Page,
 ) -> ApiResult<Json<PageOf<OrganizationInvitationBody>>> {
     let (manager, after) = (OrganizationManager::Administrator(&by, &tenant), page.after(Email::parse)?);
-    let found = users.list_organization_invitations(manager, &named, after.as_ref(), page.limit + 1).await?;
+    let found =
+        organizations.list_organization_invitations(manager, &named, after.as_ref(), page.limit + 1).await?;
     Ok(Json(page.answer(found, |item| item.email.as_str())))
 }
 
@@ -44,18 +44,19 @@ async fn invite(
     JsonBody(new): JsonBody<NewOrganizationInvitation>,
 ) -> ApiResult<(StatusCode, Json<OrganizationInvitationBody>)> {
     let manager = OrganizationManager::Administrator(&by, &tenant);
-    let invitation = state.users.invite_to_organization(manager, &named, &new, &state.mail_samples).await?;
+    let invitation =
+        state.organizations.invite_to_organization(manager, &named, &new, &state.mail_samples).await?;
     Ok((StatusCode::CREATED, Json(invitation)))
 }
 
 async fn withdraw(
-    State(users): State<UserService>,
+    State(organizations): State<OrganizationService>,
     Extracted(by): Extracted<Administrator>,
     QueryTenant(tenant): QueryTenant,
     Segment(named): Segment<OrganizationRef>,
     Segment(id): Segment<InvitationId>,
 ) -> ApiResult<StatusCode> {
-    users
+    organizations
         .withdraw_organization_invitation(OrganizationManager::Administrator(&by, &tenant), &named, id)
         .await?;
     Ok(StatusCode::NO_CONTENT)

@@ -14,7 +14,7 @@ use hellojohn_domain::accounts::user::UserId;
 use hellojohn_domain::organizations::OrganizationRef;
 use hellojohn_domain::values::pasted;
 use hellojohn_service::audit::Administrator;
-use hellojohn_service::users::UserService;
+use hellojohn_service::organizations::OrganizationService;
 use hellojohn_store::pg::organizations::OrganizationQuery;
 use hellojohn_store::pg::organizations::members::OrganizationMemberQuery;
 
@@ -37,7 +37,7 @@ pub(super) fn surface() -> Surface<AppState> {
 }
 
 async fn list(
-    State(users): State<UserService>,
+    State(organizations): State<OrganizationService>,
     Extracted(by): Extracted<Administrator>,
     QueryTenant(tenant): QueryTenant,
     Query(search): Query<OrganizationSearch>,
@@ -50,7 +50,8 @@ async fn list(
         slug: search.slug,
         custom: read_custom_filters(raw_query.as_deref().unwrap_or_default())?,
     };
-    let found = users.list_organizations(&by, &tenant, &search, after.as_ref(), page.limit + 1).await?;
+    let found =
+        organizations.list_organizations(&by, &tenant, &search, after.as_ref(), page.limit + 1).await?;
     Ok(Json(page.answer(found, |item| item.slug.as_str())))
 }
 
@@ -60,45 +61,45 @@ fn search_text(q: Option<&str>) -> String {
 }
 
 async fn create(
-    State(users): State<UserService>,
+    State(organizations): State<OrganizationService>,
     Extracted(by): Extracted<Administrator>,
     QueryTenant(tenant): QueryTenant,
     JsonBody(new): JsonBody<NewOrganization>,
 ) -> ApiResult<(StatusCode, Json<OrganizationBody>)> {
-    Ok((StatusCode::CREATED, Json(Box::pin(users.create_organization(&by, &tenant, &new)).await?)))
+    Ok((StatusCode::CREATED, Json(Box::pin(organizations.create_organization(&by, &tenant, &new)).await?)))
 }
 
 async fn get(
-    State(users): State<UserService>,
+    State(organizations): State<OrganizationService>,
     Extracted(by): Extracted<Administrator>,
     QueryTenant(tenant): QueryTenant,
     Segment(named): Segment<OrganizationRef>,
 ) -> ApiResult<Json<OrganizationBody>> {
-    Ok(Json(users.read_organization(&by, &tenant, &named).await?))
+    Ok(Json(organizations.read_organization(&by, &tenant, &named).await?))
 }
 
 async fn edit(
-    State(users): State<UserService>,
+    State(organizations): State<OrganizationService>,
     Extracted(by): Extracted<Administrator>,
     QueryTenant(tenant): QueryTenant,
     Segment(named): Segment<OrganizationRef>,
     JsonBody(patch): JsonBody<OrganizationPatch>,
 ) -> ApiResult<Json<OrganizationBody>> {
-    Ok(Json(Box::pin(users.edit_organization(&by, &tenant, &named, &patch)).await?))
+    Ok(Json(Box::pin(organizations.edit_organization(&by, &tenant, &named, &patch)).await?))
 }
 
 async fn delete(
-    State(users): State<UserService>,
+    State(organizations): State<OrganizationService>,
     Extracted(by): Extracted<Administrator>,
     QueryTenant(tenant): QueryTenant,
     Segment(named): Segment<OrganizationRef>,
 ) -> ApiResult<StatusCode> {
-    Box::pin(users.delete_organization(&by, &tenant, &named)).await?;
+    Box::pin(organizations.delete_organization(&by, &tenant, &named)).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
 async fn members(
-    State(users): State<UserService>,
+    State(organizations): State<OrganizationService>,
     Extracted(by): Extracted<Administrator>,
     QueryTenant(tenant): QueryTenant,
     Segment(named): Segment<OrganizationRef>,
@@ -112,40 +113,41 @@ async fn members(
         email: parse_email_filter(search.email)?,
         role: search.role.map(|role| pasted::trim(&role).to_ascii_lowercase()),
     };
-    let found = users.list_organization_members(&by, &tenant, &named, &search, after, page.limit + 1).await?;
+    let found =
+        organizations.list_organization_members(&by, &tenant, &named, &search, after, page.limit + 1).await?;
     Ok(Json(page.answer(found, |item| item.user_id.as_str())))
 }
 
 async fn put_member(
-    State(users): State<UserService>,
+    State(organizations): State<OrganizationService>,
     Extracted(by): Extracted<Administrator>,
     QueryTenant(tenant): QueryTenant,
     Segment(named): Segment<OrganizationRef>,
     Segment(id): Segment<UserId>,
     JsonBody(change): JsonBody<OrganizationMemberChange>,
 ) -> ApiResult<Json<OrganizationMemberBody>> {
-    Ok(Json(Box::pin(users.put_organization_member(&by, &tenant, &named, id, &change)).await?))
+    Ok(Json(Box::pin(organizations.put_organization_member(&by, &tenant, &named, id, &change)).await?))
 }
 
 async fn remove_member(
-    State(users): State<UserService>,
+    State(organizations): State<OrganizationService>,
     Extracted(by): Extracted<Administrator>,
     QueryTenant(tenant): QueryTenant,
     Segment(named): Segment<OrganizationRef>,
     Segment(id): Segment<UserId>,
 ) -> ApiResult<StatusCode> {
-    Box::pin(users.remove_organization_member(&by, &tenant, &named, id)).await?;
+    Box::pin(organizations.remove_organization_member(&by, &tenant, &named, id)).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
 async fn of_user(
-    State(users): State<UserService>,
+    State(organizations): State<OrganizationService>,
     Extracted(by): Extracted<Administrator>,
     QueryTenant(tenant): QueryTenant,
     Segment(id): Segment<UserId>,
     page: Page,
 ) -> ApiResult<Json<PageOf<UserOrganization>>> {
     let after = page.after(Slug::parse)?;
-    let found = users.organizations_of_user(&by, &tenant, id, after.as_ref(), page.limit + 1).await?;
+    let found = organizations.organizations_of_user(&by, &tenant, id, after.as_ref(), page.limit + 1).await?;
     Ok(Json(page.answer(found, |item| item.organization.slug.as_str())))
 }

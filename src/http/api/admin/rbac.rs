@@ -9,8 +9,7 @@ use hellojohn_api::operations::rbac::{
 use hellojohn_domain::accounts::user::UserId;
 use hellojohn_domain::roles::role::Role;
 use hellojohn_service::audit::Administrator;
-use hellojohn_service::roles::NameChanges;
-use hellojohn_service::users::UserService;
+use hellojohn_service::roles::{NameChanges, RoleService};
 
 use super::tenant_or_own::TenantOrOwn;
 use crate::server::extract::{Extracted, JsonBody, Page, PageOf, Query, Segment};
@@ -20,60 +19,60 @@ use crate::{ApiResult, Surface};
 pub(super) fn surface() -> Surface<AppState> {
     Surface::new()
         .serve(ListRoles, list_roles)
-        .serve(GetUserRoles, roles)
+        .serve(GetUserRoles, user_roles)
         .serve(ChangeUserRoles, change_roles)
         .serve(GetRolePermissions, permissions)
         .serve(ChangeRolePermissions, change_permissions)
 }
 
 async fn list_roles(
-    State(users): State<UserService>,
+    State(roles): State<RoleService>,
     Extracted(by): Extracted<Administrator>,
     TenantOrOwn(tenant): TenantOrOwn,
     Query(query): Query<RoleListQuery>,
     page: Page,
 ) -> ApiResult<Json<PageOf<CountedRole>>> {
-    let roles = users
+    let found = roles
         .list_roles(&by, &tenant, page.after(Role::parse)?.as_ref(), page.limit + 1, query.count_up_to)
         .await?;
-    Ok(Json(page.answer(roles, |role| &role.name)))
+    Ok(Json(page.answer(found, |role| &role.name)))
 }
 
-async fn roles(
-    State(users): State<UserService>,
+async fn user_roles(
+    State(roles): State<RoleService>,
     Extracted(by): Extracted<Administrator>,
     TenantOrOwn(tenant): TenantOrOwn,
     Segment(id): Segment<UserId>,
 ) -> ApiResult<Json<RolesAnswer>> {
-    Ok(Json(users.roles_of_user(&by, &tenant, id).await?))
+    Ok(Json(roles.roles_of_user(&by, &tenant, id).await?))
 }
 
 async fn change_roles(
-    State(users): State<UserService>,
+    State(roles): State<RoleService>,
     TenantOrOwn(tenant): TenantOrOwn,
     Segment(id): Segment<UserId>,
     Extracted(by): Extracted<Administrator>,
     JsonBody(RoleChange { add, remove, until, by_email }): JsonBody<RoleChange>,
 ) -> ApiResult<Json<RolesAnswer>> {
-    Ok(Json(users.change_roles(&by, &tenant, id, &NameChanges { add, remove }, by_email, until).await?))
+    Ok(Json(roles.change_roles(&by, &tenant, id, &NameChanges { add, remove }, by_email, until).await?))
 }
 
 async fn permissions(
-    State(users): State<UserService>,
+    State(roles): State<RoleService>,
     Extracted(by): Extracted<Administrator>,
     TenantOrOwn(tenant): TenantOrOwn,
     Segment(role): Segment<Role>,
 ) -> ApiResult<Json<PermissionsAnswer>> {
-    Ok(Json(PermissionsAnswer { permissions: users.permissions_of_role(&by, &tenant, &role).await? }))
+    Ok(Json(PermissionsAnswer { permissions: roles.permissions_of_role(&by, &tenant, &role).await? }))
 }
 
 async fn change_permissions(
-    State(users): State<UserService>,
+    State(roles): State<RoleService>,
     TenantOrOwn(tenant): TenantOrOwn,
     Segment(role): Segment<Role>,
     Extracted(by): Extracted<Administrator>,
     JsonBody(PermissionChange { add, remove }): JsonBody<PermissionChange>,
 ) -> ApiResult<Json<PermissionsAnswer>> {
-    let permissions = users.change_permissions(&by, &tenant, &role, &NameChanges { add, remove }).await?;
+    let permissions = roles.change_permissions(&by, &tenant, &role, &NameChanges { add, remove }).await?;
     Ok(Json(PermissionsAnswer { permissions }))
 }

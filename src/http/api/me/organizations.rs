@@ -18,8 +18,7 @@ use hellojohn_domain::accounts::email::Email;
 use hellojohn_domain::accounts::user::UserId;
 use hellojohn_domain::organizations::OrganizationRef;
 use hellojohn_service::audit::Requester;
-use hellojohn_service::organizations::{InvitationId, OrganizationManager};
-use hellojohn_service::users::UserService;
+use hellojohn_service::organizations::{InvitationId, OrganizationManager, OrganizationService};
 
 use crate::server::extract::{Caller, Extracted, JsonBody, Page, Segment};
 use crate::server::state::AppState;
@@ -38,76 +37,80 @@ pub(super) fn surface() -> Surface<AppState> {
 }
 
 async fn list(
-    State(users): State<UserService>,
+    State(organizations): State<OrganizationService>,
     Caller(principal): Caller,
     Extracted(requester): Extracted<Requester>,
     page: Page,
 ) -> ApiResult<Json<PageOf<OwnOrganization>>> {
     let after = page.after(Slug::parse)?;
-    let session = users.member_session_of_token(&requester, &principal).await?;
-    let found = users.list_own_organizations(&session, after.as_ref(), page.limit + 1).await?;
+    let session = organizations.member_session_of_token(&requester, &principal).await?;
+    let found = organizations.list_own_organizations(&session, after.as_ref(), page.limit + 1).await?;
     Ok(Json(page.answer(found, |item| item.slug.as_str())))
 }
 
 async fn create(
-    State(users): State<UserService>,
+    State(organizations): State<OrganizationService>,
     Caller(principal): Caller,
     Extracted(requester): Extracted<Requester>,
     JsonBody(new): JsonBody<NewOwnOrganization>,
 ) -> ApiResult<(StatusCode, Json<OwnOrganization>)> {
-    let session = users.member_session_of_token(&requester, &principal).await?;
-    Ok((StatusCode::CREATED, Json(Box::pin(users.create_own_organization(&session, &new.name)).await?)))
+    let session = organizations.member_session_of_token(&requester, &principal).await?;
+    Ok((
+        StatusCode::CREATED,
+        Json(Box::pin(organizations.create_own_organization(&session, &new.name)).await?),
+    ))
 }
 
 async fn members(
-    State(users): State<UserService>,
+    State(organizations): State<OrganizationService>,
     Caller(principal): Caller,
     Extracted(requester): Extracted<Requester>,
     Segment(named): Segment<OrganizationRef>,
     page: Page,
 ) -> ApiResult<Json<PageOf<OrganizationMemberBody>>> {
     let after = page.after(str::parse)?;
-    let session = users.member_session_of_token(&requester, &principal).await?;
-    let found = users.list_members_as_owner(&session, &named, after, page.limit + 1).await?;
+    let session = organizations.member_session_of_token(&requester, &principal).await?;
+    let found = organizations.list_members_as_owner(&session, &named, after, page.limit + 1).await?;
     Ok(Json(page.answer(found, |item| item.user_id.as_str())))
 }
 
 async fn set_roles(
-    State(users): State<UserService>,
+    State(organizations): State<OrganizationService>,
     Caller(principal): Caller,
     Extracted(requester): Extracted<Requester>,
     Segment(named): Segment<OrganizationRef>,
     Segment(user): Segment<UserId>,
     JsonBody(body): JsonBody<OwnMemberRoles>,
 ) -> ApiResult<StatusCode> {
-    let session = users.member_session_of_token(&requester, &principal).await?;
-    users.change_member_as_user(&session, &named, user, Some(body.roles.as_slice())).await?;
+    let session = organizations.member_session_of_token(&requester, &principal).await?;
+    organizations.change_member_as_user(&session, &named, user, Some(body.roles.as_slice())).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
 async fn remove_member(
-    State(users): State<UserService>,
+    State(organizations): State<OrganizationService>,
     Caller(principal): Caller,
     Extracted(requester): Extracted<Requester>,
     Segment(named): Segment<OrganizationRef>,
     Segment(user): Segment<UserId>,
 ) -> ApiResult<StatusCode> {
-    let session = users.member_session_of_token(&requester, &principal).await?;
-    users.change_member_as_user(&session, &named, user, None).await?;
+    let session = organizations.member_session_of_token(&requester, &principal).await?;
+    organizations.change_member_as_user(&session, &named, user, None).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
 async fn invitations(
-    State(users): State<UserService>,
+    State(organizations): State<OrganizationService>,
     Caller(principal): Caller,
     Extracted(requester): Extracted<Requester>,
     Segment(named): Segment<OrganizationRef>,
     page: Page,
 ) -> ApiResult<Json<PageOf<OrganizationInvitationBody>>> {
     let after = page.after(Email::parse)?;
-    let session = users.member_session_of_token(&requester, &principal).await?;
+    let session = organizations.member_session_of_token(&requester, &principal).await?;
     let owner = OrganizationManager::Owner(&session);
-    let found = users.list_organization_invitations(owner, &named, after.as_ref(), page.limit + 1).await?;
+    let found =
+        organizations.list_organization_invitations(owner, &named, after.as_ref(), page.limit + 1).await?;
     Ok(Json(page.answer(found, |item| item.email.as_str())))
 }
 
@@ -118,23 +121,23 @@ async fn invite(
     Segment(named): Segment<OrganizationRef>,
     JsonBody(new): JsonBody<NewOrganizationInvitation>,
 ) -> ApiResult<(StatusCode, Json<OrganizationInvitationBody>)> {
-    let users = &state.users;
-    let session = users.member_session_of_token(&requester, &principal).await?;
+    let organizations = &state.organizations;
+    let session = organizations.member_session_of_token(&requester, &principal).await?;
     let owner = OrganizationManager::Owner(&session);
     Ok((
         StatusCode::CREATED,
-        Json(users.invite_to_organization(owner, &named, &new, &state.mail_samples).await?),
+        Json(organizations.invite_to_organization(owner, &named, &new, &state.mail_samples).await?),
     ))
 }
 
 async fn withdraw(
-    State(users): State<UserService>,
+    State(organizations): State<OrganizationService>,
     Caller(principal): Caller,
     Extracted(requester): Extracted<Requester>,
     Segment(named): Segment<OrganizationRef>,
     Segment(id): Segment<InvitationId>,
 ) -> ApiResult<StatusCode> {
-    let session = users.member_session_of_token(&requester, &principal).await?;
-    users.withdraw_organization_invitation(OrganizationManager::Owner(&session), &named, id).await?;
+    let session = organizations.member_session_of_token(&requester, &principal).await?;
+    organizations.withdraw_organization_invitation(OrganizationManager::Owner(&session), &named, id).await?;
     Ok(StatusCode::NO_CONTENT)
 }

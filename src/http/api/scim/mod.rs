@@ -12,8 +12,7 @@ use hellojohn_domain::sources::scim::patch::project;
 use hellojohn_domain::sources::scim::path::ScimPath;
 use hellojohn_domain::sources::scim::schema::ScimKind;
 use hellojohn_service::audit::Requester;
-use hellojohn_service::sources::{ScimCaller, ScimChange, ScimResource};
-use hellojohn_service::users::UserService;
+use hellojohn_service::sources::scim::{ScimCaller, ScimChange, ScimPage, ScimResource, ScimService};
 use hellojohn_service::{Code, Error, Payload, Result};
 use serde::Deserialize;
 use serde_json::{Value, json};
@@ -75,7 +74,7 @@ struct ScimAddress {
 
 /// A request of a source.
 struct ScimRequest<'a> {
-    users: &'a UserService,
+    scim: &'a ScimService,
     caller: ScimCaller,
     /// The address of the endpoints.
     base: String,
@@ -95,7 +94,7 @@ fn admit(
         .filter(|(scheme, _)| scheme.eq_ignore_ascii_case("bearer"))
         .ok_or_else(Error::no_credentials)?;
     let tenant = Slug::parse(&address.slug).map_err(|_| Code::InvalidToken)?;
-    let caller = state.users.scim_caller(requester, &tenant, token.trim())?;
+    let caller = state.scim.scim_caller(requester, &tenant, token.trim())?;
     Ok((tenant, caller))
 }
 
@@ -112,12 +111,8 @@ async fn route(
     let is_search = method == Method::POST && id.unwrap_or(endpoint) == ".search";
     let query = form_urlencoded::parse(parts.uri.query().unwrap_or_default().as_bytes()).collect();
     let base = format!("{}/t/{tenant}/scim/v2", state.public_url_of(&tenant));
-    let request = ScimRequest {
-        users: &state.users,
-        caller,
-        base,
-        asked: if is_search { sent.clone() } else { query },
-    };
+    let request =
+        ScimRequest { scim: &state.scim, caller, base, asked: if is_search { sent.clone() } else { query } };
     let kind =
         ScimKind::ALL.into_iter().find(|kind| endpoint.eq_ignore_ascii_case(&format!("{}s", kind.name())));
     match (kind, id) {
@@ -127,7 +122,7 @@ async fn route(
             request.search(&[kind]).await
         }
         (Some(kind), None) if method == Method::POST => {
-            let created = request.users.create_scim(&request.caller, kind, &sent).await?;
+            let created = request.scim.create_scim(&request.caller, kind, &sent).await?;
             let location =
                 HeaderValue::try_from(request.location(kind, &created)).map_err(Error::internal)?;
             Ok(([(header::LOCATION, location)], respond(StatusCode::CREATED, &request.shown(kind, created)))
@@ -154,13 +149,13 @@ fn discover(base: &str, endpoint: &str, id: Option<&str>, method: &Method) -> Re
 
 impl ScimRequest<'_> {
     async fn on_resource(&self, kind: ScimKind, id: &str, method: &Method, sent: &Value) -> Result<Response> {
-        let (Self { users, caller, .. }, id) = (self, id.parse().unwrap_or_default());
+        let (Self { scim, caller, .. }, id) = (self, id.parse().unwrap_or_default());
         let resource = match *method {
-            Method::GET => users.read_scim(caller, kind, id, self.wants_members()).await?,
-            Method::PUT => users.change_scim(caller, kind, id, ScimChange::Replace(sent)).await?,
-            Method::PATCH => users.change_scim(caller, kind, id, ScimChange::Patch(sent)).await?,
+            Method::GET => scim.read_scim(caller, kind, id, self.wants_members()).await?,
+            Method::PUT => scim.change_scim(caller, kind, id, ScimChange::Replace(sent)).await?,
+            Method::PATCH => scim.change_scim(caller, kind, id, ScimChange::Patch(sent)).await?,
             Method::DELETE => {
-                return users
+                return scim
                     .delete_scim(caller, kind, id)
                     .await
                     .map(|()| StatusCode::NO_CONTENT.into_response());
@@ -187,8 +182,12 @@ impl ScimRequest<'_> {
         let (filter, mut total, mut shown) =
             (member(&self.asked, "filter").and_then(Value::as_str), 0, Vec::new());
         for kind in kinds {
-            let page = (((start - 1 - total).max(0), room), self.wants_members());
-            let (count, found) = self.users.search_scim(&self.caller, *kind, filter, page).await?;
+            let page = ScimPage {
+                offset: (start - 1 - total).max(0),
+                limit: room,
+                with_members: self.wants_members(),
+            };
+            let (count, found) = self.scim.search_scim(&self.caller, *kind, filter, page).await?;
             (total, room) = (total + count, room - i64::try_from(found.len()).unwrap_or(room));
             let projection = self.projection(*kind);
             shown.extend(found.into_iter().map(|resource| self.projected(*kind, resource, &projection)));

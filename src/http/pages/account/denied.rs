@@ -7,8 +7,7 @@ use hellojohn_control::documents::{ClientOrganizations, GrantType};
 use hellojohn_domain::accounts::email::Email;
 use hellojohn_service::audit::Requester;
 use hellojohn_service::oauth::Params;
-use hellojohn_service::roles::RequestableGroup;
-use hellojohn_service::users::UserService;
+use hellojohn_service::roles::{RequestableGroup, RoleService};
 use hellojohn_service::{Code, Result};
 use hellojohn_texts::fill;
 use minijinja::{Value, context};
@@ -22,12 +21,12 @@ use crate::pages::frame::html_page::{HtmlPage, alert_text};
 use crate::pages::redirect;
 use crate::server::extract::Extracted;
 
-pub(super) async fn show(State(users): State<UserService>, page: AccountPage) -> ApiResult<Response> {
-    Ok(render(&users, page, StatusCode::FORBIDDEN, None).await?)
+pub(super) async fn show(State(roles): State<RoleService>, page: AccountPage) -> ApiResult<Response> {
+    Ok(render(&roles, page, StatusCode::FORBIDDEN, None).await?)
 }
 
 pub(super) async fn submit(
-    State(users): State<UserService>,
+    State(roles): State<RoleService>,
     Extracted(requester): Extracted<Requester>,
     page: AccountPage,
     Extracted(params): Extracted<Params>,
@@ -38,7 +37,7 @@ pub(super) async fn submit(
     let sent = match page.check(&params) {
         Ok(()) => {
             let reason = params.get("reason");
-            Box::pin(users.request_membership(&requester, &page.login, &client.client_id, group, reason))
+            Box::pin(roles.request_membership(&requester, &page.login, &client.client_id, group, reason))
                 .await
         }
         Err(error) => Err(error),
@@ -52,11 +51,11 @@ pub(super) async fn submit(
     };
     let Some((status, name)) = told else { return Err(error.into()) };
     let alert = alert_text(page.request.language, name, Some(&error));
-    Ok(render(&users, page, status, Some(&alert)).await?)
+    Ok(render(&roles, page, status, Some(&alert)).await?)
 }
 
 async fn render(
-    users: &UserService,
+    roles: &RoleService,
     page: AccountPage,
     status: StatusCode,
     alert: Option<&str>,
@@ -72,7 +71,7 @@ async fn render(
     }) else {
         return redirect(&request.target());
     };
-    let groups = Box::pin(users.list_requestable_groups(&page.login, client)).await?;
+    let groups = Box::pin(roles.list_requestable_groups(&page.login, client)).await?;
     let shown = |group: &RequestableGroup| {
         context! {
             name => group.name.as_str(),

@@ -150,7 +150,7 @@ async fn overview(state: &AppState, page: &AccountPage) -> Result<Value> {
         ("security", "phone", "about_phone", settings.sms.is_some()),
         ("security", "providers", "about_providers", has_links || !providers::linkable(page).is_empty()),
         ("security", "sessions", "about_sessions", true),
-        ("access", "requests", "about_requests", Box::pin(state.users.is_approver(&page.login)).await?),
+        ("access", "requests", "about_requests", Box::pin(state.roles.is_approver(&page.login)).await?),
         ("access", "apps", "about_apps", true),
         ("access", "keys", "about_keys", page.tenant.offers_api_keys()),
         ("access", "export", "about_export", true),

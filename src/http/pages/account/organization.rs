@@ -45,7 +45,7 @@ pub(super) async fn show(
     page: AccountPage,
     Query(query): Query<ManagedOrganizationQuery>,
 ) -> ApiResult<Response> {
-    let session = state.users.member_session_of_browser(&requester, &page.login)?;
+    let session = state.organizations.member_session_of_browser(&requester, &page.login)?;
     let after = query.after.and_then(|id| id.parse().ok());
     let values = Box::pin(values(&state, &page, &session, query.organization.as_deref(), after)).await?;
     Ok(page.show(PAGE, values)?)
@@ -57,7 +57,7 @@ pub(super) async fn submit(
     page: AccountPage,
     Extracted(params): Extracted<Params>,
 ) -> ApiResult<Response> {
-    let session = state.users.member_session_of_browser(&requester, &page.login)?;
+    let session = state.organizations.member_session_of_browser(&requester, &page.login)?;
     let outcome = match page.check(&params) {
         Ok(()) if params.get("do") == Some("setup") => {
             match Box::pin(setup_link(&state, &page, &session, &params)).await {
@@ -90,9 +90,10 @@ async fn change(
     session: &MemberSession,
     params: &Params,
 ) -> Result<&'static str> {
-    let (users, owner) = (&state.users, OrganizationManager::Owner(session));
+    let (organizations, owner) = (&state.organizations, OrganizationManager::Owner(session));
     if params.get("do") == Some("create") {
-        Box::pin(users.create_own_organization(session, params.get("name").unwrap_or_default())).await?;
+        Box::pin(organizations.create_own_organization(session, params.get("name").unwrap_or_default()))
+            .await?;
         return Ok("own_org_created");
     }
     let named: OrganizationRef = field(params, "organization")?;
@@ -111,12 +112,12 @@ async fn change(
                     .filter(|_| state.oauth.end_of_invitation(&page.tenant).is_some())
                     .map(|client| client.client_id.clone()),
             };
-            users.invite_to_organization(owner, &named, &new, &state.mail_samples).await?;
+            organizations.invite_to_organization(owner, &named, &new, &state.mail_samples).await?;
             return Ok("own_org_invited");
         }
         Some("withdraw") => {
             let id = InvitationId(field(params, "invitation")?);
-            users.withdraw_organization_invitation(owner, &named, id).await?;
+            organizations.withdraw_organization_invitation(owner, &named, id).await?;
             return Ok("own_org_withdrawn");
         }
         Some("roles") => (field::<UserId>(params, "user")?, Some(roles), "own_org_saved"),
@@ -124,7 +125,7 @@ async fn change(
         Some("leave") => (page.login.user.id, None, "own_org_left"),
         Some(_) | None => return Err(nothing_to_do()),
     };
-    users.change_member_as_user(session, &named, user, roles.as_deref()).await?;
+    organizations.change_member_as_user(session, &named, user, roles.as_deref()).await?;
     Ok(notice)
 }
 
@@ -136,7 +137,7 @@ async fn setup_link(
     params: &Params,
 ) -> Result<String> {
     let named: OrganizationRef = field(params, "organization")?;
-    let id = state.users.read_owned_organization(session, &named).await?.id;
+    let id = state.organizations.read_owned_organization(session, &named).await?.id;
     if !state.own_account.is_fresh(&page.principal()).await? {
         return Err(Code::ReauthenticationRequired.into());
     }
@@ -197,7 +198,7 @@ async fn values(
     after: Option<UserId>,
 ) -> Result<Value> {
     let settings = organization_settings(page.tenant.document())?;
-    let own = state.users.list_own_organizations(session, None, MAX_LIMIT).await?;
+    let own = state.organizations.list_own_organizations(session, None, MAX_LIMIT).await?;
     let owned: Vec<&OwnOrganization> = own.iter().filter(|one| is_managed(one)).collect();
     let shown = owned.iter().find(|one| Some(one.slug.as_str()) == wanted).or(owned.first()).copied();
     let managed = match shown {
@@ -237,14 +238,16 @@ async fn managed_values(
     after: Option<UserId>,
 ) -> Result<Value> {
     let (named, owner) = (OrganizationRef::Id(organization.id), OrganizationManager::Owner(session));
-    let mut members = state.users.list_members_as_owner(session, &named, after, MEMBERS_PER_PAGE + 1).await?;
+    let mut members =
+        state.organizations.list_members_as_owner(session, &named, after, MEMBERS_PER_PAGE + 1).await?;
     let more = (members.len() > MEMBERS_PER_PAGE).then(|| {
         let last = &members[MEMBERS_PER_PAGE - 1].user_id;
         format!("{}&after={last}", link_to_organization(page, &organization.slug))
     });
     members.truncate(MEMBERS_PER_PAGE);
     members.sort_by_cached_key(|member| member.email.to_lowercase());
-    let invitations = state.users.list_organization_invitations(owner, &named, None, MAX_LIMIT).await?;
+    let invitations =
+        state.organizations.list_organization_invitations(owner, &named, None, MAX_LIMIT).await?;
     let has_setup = granted_setup_link(page.tenant.document(), organization.id, page.login.at).is_some();
     let is_fresh = has_setup && state.own_account.is_fresh(&page.principal()).await?;
     let members = members.into_iter().map(|member| {

@@ -6,7 +6,7 @@ use axum::response::Response;
 use hellojohn_control::ClientId;
 use hellojohn_service::audit::Requester;
 use hellojohn_service::oauth::Params;
-use hellojohn_service::users::UserService;
+use hellojohn_service::roles::RoleService;
 use hellojohn_service::{Code, Result};
 use hellojohn_store::pg::roles::membership_requests::MembershipRequest;
 use hellojohn_texts::{day, fill};
@@ -19,12 +19,12 @@ use crate::server::extract::Extracted;
 
 const PAGE: &str = "account_requests";
 
-pub(super) async fn show(State(users): State<UserService>, page: AccountPage) -> ApiResult<Response> {
-    Ok(page.show(PAGE, values(&users, &page).await?)?)
+pub(super) async fn show(State(roles): State<RoleService>, page: AccountPage) -> ApiResult<Response> {
+    Ok(page.show(PAGE, values(&roles, &page).await?)?)
 }
 
 pub(super) async fn submit(
-    State(users): State<UserService>,
+    State(roles): State<RoleService>,
     Extracted(requester): Extracted<Requester>,
     page: AccountPage,
     Extracted(params): Extracted<Params>,
@@ -34,10 +34,10 @@ pub(super) async fn submit(
         return Err(nothing_to_do().into());
     };
     let decided = match page.check(&params) {
-        Ok(()) => Box::pin(users.decide_membership_request(&requester, &page.login, id, is_approved)).await,
+        Ok(()) => Box::pin(roles.decide_membership_request(&requester, &page.login, id, is_approved)).await,
         Err(error) => Err(error),
     };
-    let values = values(&users, &page).await?;
+    let values = values(&roles, &page).await?;
     let Err(error) = decided else {
         return Ok(page.show_done(
             PAGE,
@@ -54,8 +54,8 @@ pub(super) async fn submit(
     Ok(page.show_error(PAGE, values, error, told)?)
 }
 
-async fn values(users: &UserService, page: &AccountPage) -> Result<Value> {
-    let requests = match Box::pin(users.list_membership_requests(&page.login)).await {
+async fn values(roles: &RoleService, page: &AccountPage) -> Result<Value> {
+    let requests = match Box::pin(roles.list_membership_requests(&page.login)).await {
         Err(error) if error.code() == Code::UnmetAuthenticationRequirements => {
             return Ok(context! { needs_mfa => true, requests => Vec::<Value>::new() });
         }

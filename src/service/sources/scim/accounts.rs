@@ -13,7 +13,7 @@ use hellojohn_texts::Language;
 use serde_json::Value;
 
 use super::profile::follow_profile;
-use super::{ScimCaller, ScimResource};
+use super::{ScimCaller, ScimResource, ScimService};
 use crate::accounts::EmailChanger;
 use crate::accounts::creation::{AccountOrigin, create_account};
 use crate::accounts::default_groups::groups_from_source;
@@ -22,13 +22,12 @@ use crate::accounts::usernames::AddressSource;
 use crate::audit::{AdminAction, AuditChanges};
 use crate::sources::linker::{EmailClaim, unlink_scim};
 use crate::sources::mapped_attributes::follow_attributes;
-use crate::users::UserService;
 use crate::{Code, Error, Result};
 
 /// How long a deleted user's account stays, disabled.
 const ERASE_AFTER: Duration = Duration::from_secs(30 * 24 * 60 * 60);
 
-impl UserService {
+impl ScimService {
     /// Creates or changes the account. A new user may get the id of an account that exists.
     pub(super) async fn save_account(
         &self,

@@ -12,14 +12,14 @@ use hellojohn_domain::roles::role::Role;
 use hellojohn_store::UnitOfWork;
 use unicode_normalization::UnicodeNormalization as _;
 
+use super::ScimService;
 use crate::Result;
 use crate::audit::{AdminAction, AdminEvent, Administrator};
 use crate::organizations::BoundSource;
-use crate::users::UserService;
 
 const EVERY: Duration = Duration::from_secs(60);
 
-impl UserService {
+impl ScimService {
     /// Mends a portion of the accounts. Whether it has changed any.
     pub(super) async fn map_group_roles(
         &self,
@@ -121,7 +121,7 @@ impl UserService {
     }
 
     async fn follow_source(&self, tenant: &Tenant, name: &str, source: &ScimSource) -> Result<()> {
-        let job = HEXLOWER.encode(&self.0.keyed.hash(&[tenant.slug.as_str().as_bytes(), name.as_bytes()]));
+        let job = HEXLOWER.encode(&self.0.hasher.hash(&[tenant.slug.as_str().as_bytes(), name.as_bytes()]));
         let mut is_due = self.0.stores.database(tenant)?.claim_job(&format!("scim.{job}"), EVERY).await?;
         let id = tenant.source_id(SourceKind::Scim, name);
         let by = Administrator::of_source(&tenant.slug, "scim", name, None);

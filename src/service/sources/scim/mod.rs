@@ -1,4 +1,6 @@
 //! Users and groups that a company's system provisions by SCIM (RFC 7644). A source sees and changes only its own.
+//!
+//! A message of 32 KiB or more is parsed off the runtime's threads, so it delays no other request.
 
 mod accounts;
 mod group_roles;
@@ -6,10 +8,14 @@ mod profile;
 
 use std::sync::Arc;
 
+use hellojohn_cluster::{ControlPlane, Sealing};
 use hellojohn_control::documents::{ScimSource, SecretField, SourceKind};
 use hellojohn_control::{Slug, TenantEntry};
+use hellojohn_crypto::subject_key::SubjectHasher;
 use hellojohn_domain::accounts::email::Email;
-use hellojohn_domain::runtime::rng;
+use hellojohn_domain::runtime::clock::Clock;
+use hellojohn_domain::runtime::opaque_arc::OpaqueArc;
+use hellojohn_domain::runtime::rng::{self, Rng};
 use hellojohn_domain::sources::scim::mapping::keep_custom_attributes;
 use hellojohn_domain::sources::scim::patch::patched;
 use hellojohn_domain::sources::scim::path::parse_filter;
@@ -21,12 +27,14 @@ use hellojohn_store::pg::sources::scim::ScimSearch;
 use serde_json::{Value, json};
 use uuid::Uuid;
 
-use crate::access::check_tenant;
+use crate::access::{AccessPolicy, check_tenant};
+use crate::accounts::AccountChanges;
 use crate::audit::{AdminAction, AdminEvent, Administrator, Requester};
 use crate::organizations::BoundSource;
 use crate::request::long_work::parse_message;
+use crate::sources::linker::AccountLinker;
 use crate::sources::mapped_attributes::log_left_out;
-use crate::users::UserService;
+use crate::user_store::UserStores;
 use crate::{Code, Error, Result};
 
 /// Most bytes of a resource without its members.
@@ -50,6 +58,15 @@ pub struct ScimCaller {
 pub enum ScimChange<'a> {
     Replace(&'a Value),
     Patch(&'a Value),
+}
+
+/// The part of a search's result that a source wants.
+#[derive(Debug, Clone, Copy)]
+pub struct ScimPage {
+    pub offset: i64,
+    pub limit: i64,
+    /// Whether groups list their members.
+    pub with_members: bool,
 }
 
 /// `scimType` travels as the code of the one field.
@@ -89,7 +106,39 @@ impl ScimCaller {
     }
 }
 
-impl UserService {
+/// The parts of a [`ScimService`].
+#[derive(Debug)]
+pub struct ScimParts {
+    /// Changes email addresses.
+    pub accounts: AccountChanges,
+    /// Links accounts to SCIM sources.
+    pub linker: AccountLinker,
+    /// Knows which accounts an organization's source reaches.
+    pub access: AccessPolicy,
+    /// Tenants.
+    pub plane: ControlPlane,
+    /// The user databases.
+    pub stores: UserStores,
+    /// Opens the tokens of SCIM sources.
+    pub sealing: Sealing,
+    /// Hashes a tenant and a source into the name of their job.
+    pub hasher: SubjectHasher,
+    /// The clock.
+    pub clock: Arc<dyn Clock>,
+    /// Randomness.
+    pub rng: Arc<dyn Rng>,
+}
+
+/// Serves the requests of SCIM sources. Cheap to clone.
+#[derive(Debug, Clone)]
+pub struct ScimService(OpaqueArc<ScimParts>);
+
+impl ScimService {
+    /// A service made of `parts`.
+    pub fn new(parts: ScimParts) -> Self {
+        Self(OpaqueArc::new(parts))
+    }
+
     /// The source with this token.
     ///
     /// # Errors
@@ -123,7 +172,7 @@ impl UserService {
         caller: &ScimCaller,
         kind: ScimKind,
         filter: Option<&str>,
-        (page, with_members): ((i64, i64), bool),
+        ScimPage { offset, limit, with_members }: ScimPage,
     ) -> Result<(i64, Vec<ScimResource>)> {
         let (mut work, mut search) = (self.begin_scim(caller, false).await?, ScimSearch::default());
         for (names, value) in filter.map(|filter| parse_filter(kind, filter)).transpose()?.unwrap_or_default()
@@ -152,7 +201,7 @@ impl UserService {
                 }
             }
         }
-        let mut found = work.scim().find(caller.of(kind), &search, page).await?;
+        let mut found = work.scim().find(caller.of(kind), &search, (offset, limit)).await?;
         for group in found.iter_mut().filter(|_| kind == ScimKind::Group && with_members) {
             add_members(&mut work, group).await?;
         }

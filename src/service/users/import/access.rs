@@ -21,7 +21,7 @@ use sha2::{Digest as _, Sha256};
 use crate::accounts::expiry::all_nodes_know_expiry;
 use crate::accounts::fields::FieldErrors;
 use crate::audit::Administrator;
-use crate::roles::user_roles::MAX_ROLES;
+use crate::roles::{MAX_ROLES, check_known_to_all};
 use crate::users::UserService;
 use crate::{Error, Result};
 
@@ -110,7 +110,9 @@ impl UserService {
         // The users of another system may have chosen the names of their roles.
         if access.roles.iter().any(Role::is_system) {
             findings.add("roles", "reserved", "an import gives no sys: role; give it afterwards".to_owned());
-        } else if self.check_known_to_all(&Vec::from_iter(access.roles.iter().cloned())).is_err() {
+        } else if check_known_to_all(&self.0.plane.view(), &Vec::from_iter(access.roles.iter().cloned()))
+            .is_err()
+        {
             findings.add("roles", "upgrade_pending", UPGRADE_PENDING.to_owned());
         }
         if let Some(role) = access.roles.iter().find(|role| tenant.deleted_groups.contains(role.as_str())) {

@@ -249,7 +249,7 @@ async fn check_members_of_scim_source(world: &World, source: &Source<'_>, ann: &
     change_globex(world, "DELETE", &format!("/members/{ann}"), Value::Null).await;
     set_active(source, ann, true).await;
     make_due(&world.db).await;
-    world.state.users.follow_scim_groups().await.unwrap();
+    world.state.scim.follow_scim_groups().await.unwrap();
     assert!(world.stored_member_roles().await.is_empty());
 
     set_active(source, ann, false).await;

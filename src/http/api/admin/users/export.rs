@@ -4,6 +4,7 @@ use axum::Json;
 use axum::extract::State;
 use hellojohn_api::operations::import::{ExportedUser, UserExportFilter};
 use hellojohn_service::audit::Administrator;
+use hellojohn_service::organizations::OrganizationService;
 use hellojohn_service::users::UserService;
 use hellojohn_store::pg::users::criteria::UserCriterion;
 
@@ -13,6 +14,7 @@ use crate::server::extract::{Extracted, Page, PageOf, Query, QueryTenant};
 
 pub(super) async fn export(
     State(users): State<UserService>,
+    State(organizations): State<OrganizationService>,
     Extracted(by): Extracted<Administrator>,
     QueryTenant(tenant): QueryTenant,
     Query(filter): Query<UserExportFilter>,
@@ -20,7 +22,8 @@ pub(super) async fn export(
 ) -> ApiResult<Json<PageOf<ExportedUser>>> {
     let after = page.after(str::parse)?;
     let mut criteria = Vec::from_iter(parse_email_filter(filter.email)?.map(UserCriterion::Email));
-    criteria.extend(find_organization_filter(&users, &by, &tenant, filter.organization.as_ref()).await?);
+    criteria
+        .extend(find_organization_filter(&organizations, &by, &tenant, filter.organization.as_ref()).await?);
     let users = Box::pin(users.export_users(&by, &tenant, &criteria, after, page.limit + 1)).await?;
     Ok(Json(page.answer(users, |user: &ExportedUser| &user.id)))
 }

@@ -9,6 +9,7 @@ use hellojohn_domain::accounts::email::Email;
 use hellojohn_domain::roles::role::Role;
 use hellojohn_service::Error;
 use hellojohn_service::audit::Administrator;
+use hellojohn_service::organizations::OrganizationService;
 use hellojohn_service::users::UserService;
 use hellojohn_store::pg::users::criteria::UserCriterion;
 use hellojohn_store::pg::users::search::UserQuery;
@@ -26,6 +27,7 @@ const MAX_TEXT: usize = 254;
 
 pub(super) async fn list(
     State(service): State<UserService>,
+    State(organizations): State<OrganizationService>,
     Extracted(by): Extracted<Administrator>,
     QueryTenant(tenant): QueryTenant,
     Query(filter): Query<UserFilter>,
@@ -38,7 +40,9 @@ pub(super) async fn list(
     let custom = read_custom_filters(raw_query.as_deref().unwrap_or_default())?;
     let organization = filter.organization.clone();
     let mut query = query(UserFilter { custom, ..filter })?;
-    query.criteria.extend(find_organization_filter(&service, &by, &tenant, organization.as_ref()).await?);
+    query
+        .criteria
+        .extend(find_organization_filter(&organizations, &by, &tenant, organization.as_ref()).await?);
     let users = Box::pin(service.search_users(&by, &tenant, &query, after.as_ref(), page.limit + 1)).await?;
     let found: Vec<_> = users.found.into_iter().map(|found| (found.place.to_string(), found.user)).collect();
     let PageOf { items, next_cursor } = page.answer_until(found, |(place, _)| place, users.stopped_at);
