@@ -2,10 +2,8 @@
 //!
 //! Only refusals pay for these look-ups. A look-up that fails changes nothing about the answer.
 
-use hellojohn_connectors::providers::{ProviderAddress, ProviderIdentity};
 use hellojohn_control::Slug;
 use hellojohn_control::documents::SourceKind;
-use hellojohn_domain::accounts::email::Email;
 use hellojohn_domain::accounts::user::UserId;
 
 use super::LoginService;
@@ -14,7 +12,6 @@ use super::directory::DirectoryRoute;
 use super::password::typed_name::TypedName;
 use crate::audit::{AccountEvent, AuditedError};
 use crate::request::limits::LimitedAction;
-use crate::sources::linker::find_provider_link;
 use crate::{Code, Error};
 
 impl LoginService {
@@ -72,23 +69,5 @@ impl LoginService {
                 found.or(work.directory_entries().find_by_login_name(&directory, route.name()).await.ok()?);
         }
         found
-    }
-
-    /// The user who is linked to the identity, or else has its email address.
-    pub(super) async fn find_identified_user(
-        &self,
-        tenant: &Slug,
-        identity: &ProviderIdentity,
-    ) -> Option<UserId> {
-        let entry = self.0.plane.view().tenant(tenant).cloned()?;
-        let mut work = self.0.stores.read(&entry.tenant).await.ok()?;
-        if let Some(link) = find_provider_link(&mut work, identity).await.ok()? {
-            return Some(link.user);
-        }
-        let (ProviderAddress::Confirmed(email) | ProviderAddress::Unconfirmed(email, _)) = &identity.address
-        else {
-            return None;
-        };
-        Some(work.users().find_by_email(&Email::parse(email).ok()?).await.ok()??.id)
     }
 }

@@ -4,9 +4,9 @@
 //! purpose, at its own address.
 
 use hellojohn_control::documents::Tenant;
-use hellojohn_control::{ClientId, Slug, Timestamp};
+use hellojohn_control::{ClientId, Slug};
 use hellojohn_domain::accounts::email::Email;
-use hellojohn_domain::accounts::user::{User, UserId};
+use hellojohn_domain::accounts::user::User;
 use hellojohn_domain::delivery::mail::MailKind;
 use hellojohn_domain::login::first_factor::FirstFactor;
 use hellojohn_store::UnitOfWork;
@@ -69,40 +69,6 @@ impl LoginService {
         let user = user.ok_or(Code::InvalidToken)?;
         let (kind, action) = (MailKind::Verify, AccountAction::StartVerification);
         self.issue_link(requester, work, tenant, None, Some(&user), &user.email, kind, action).await
-    }
-
-    /// Sends a link that verifies the user's address, unless they have one that is still good.
-    ///
-    /// # Errors
-    /// `storage_unavailable`.
-    pub(crate) async fn send_first_verification(
-        &self,
-        requester: &Requester,
-        tenant: &Tenant,
-        client_id: &ClientId,
-        user: &User,
-    ) -> Result<()> {
-        let (now, to) = (self.0.clock.now(), Recipient::of(Some(user), &user.email, requester.language));
-        let mut work = self.0.stores.begin(tenant).await?;
-        let kind = self.kind_for(&mut work, to.user, MailKind::Verify).await?;
-        let mut link = self.0.mails.link(tenant, kind, &to, Some(client_id), now)?;
-        let life = link.token.expires_at.millis().saturating_sub(now.millis());
-        link.token.not_since = Timestamp::from_millis(now.millis().saturating_sub(life));
-        if !work.mail_tokens().issue(&link.token, now).await? {
-            work.rollback();
-            return Ok(());
-        }
-        let account = (&tenant.slug, user.id);
-        let action = AccountAction::StartVerification;
-        let event = AccountEvent::on_own_account(requester, action, account, Some(client_id.as_str()));
-        self.0.stores.commit_with_audit(work, &[event]).await?;
-        self.0.mails.issued(tenant, &link);
-        Ok(())
-    }
-
-    async fn kind_for(&self, work: &mut UnitOfWork, user: UserId, asked: MailKind) -> Result<MailKind> {
-        let by_code = asked == MailKind::Verify && self.confirms_by_code(work, user).await?;
-        Ok(if by_code { MailKind::VerifyCode } else { asked })
     }
 
     async fn request_link(

@@ -8,8 +8,7 @@ use std::collections::BTreeSet;
 
 use hellojohn_connectors::providers::{Provider, ProviderAddress, ProviderIdentity};
 use hellojohn_control::documents::{Client, SourceKind};
-use hellojohn_control::format::APPLICATIONS_FORMAT;
-use hellojohn_control::{TenantEntry, Timestamp};
+use hellojohn_control::{Slug, TenantEntry, Timestamp};
 use hellojohn_domain::accounts::email::Email;
 use hellojohn_domain::accounts::user::{User, UserId};
 use hellojohn_domain::delivery::mail::MailKind;
@@ -258,16 +257,23 @@ impl LoginService {
         Ok((Email::parse(email).map_err(|_| refuse("what the provider tells is no e-mail address"))?, doubt))
     }
 
-    /// An address from a provider or a directory that nobody vouched for gets a code in place of a link. Else anybody could name a victim's
-    /// address at a lax provider, and the victim's click would make it true. The same holds for `registrationDomains`.
-    pub(crate) async fn confirms_by_code(&self, work: &mut UnitOfWork, user: UserId) -> Result<bool> {
-        Ok(self.all_nodes_know_codes()
-            && (work.identities().has_unproven(user).await? || work.users().confirms_by_code(user).await?))
-    }
-
-    /// A node of e250931 would mail a link in place of a code, and knows neither the notices nor ended links.
-    pub(crate) fn all_nodes_know_codes(&self) -> bool {
-        self.0.plane.view().format() >= APPLICATIONS_FORMAT
+    /// The user who is linked to the identity, or else has its email address. A refused login goes into that user's history.
+    /// A look-up that fails changes nothing about the response.
+    pub(super) async fn find_identified_user(
+        &self,
+        tenant: &Slug,
+        identity: &ProviderIdentity,
+    ) -> Option<UserId> {
+        let entry = self.0.plane.view().tenant(tenant).cloned()?;
+        let mut work = self.0.stores.read(&entry.tenant).await.ok()?;
+        if let Some(link) = find_provider_link(&mut work, identity).await.ok()? {
+            return Some(link.user);
+        }
+        let (ProviderAddress::Confirmed(email) | ProviderAddress::Unconfirmed(email, _)) = &identity.address
+        else {
+            return None;
+        };
+        Some(work.users().find_by_email(&Email::parse(email).ok()?).await.ok()??.id)
     }
 
     /// Links an existing account; `None` if it changed its address meanwhile.
