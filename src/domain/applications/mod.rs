@@ -6,6 +6,7 @@ mod files;
 mod proxy_presets;
 mod saml_presets;
 pub mod start_url;
+pub mod usual_scopes;
 
 use std::sync::LazyLock;
 

@@ -8,17 +8,15 @@ use std::time::Duration;
 
 use hellojohn_api::operations::tenants::TenantInput;
 use hellojohn_control::documents::{
-    Alg, Client, ClientDefaults, ClientPatch, ClientType, GrantType, Patch, SettingsPatch,
+    Alg, ClientDefaults, ClientPatch, ClientType, GrantType, Patch, SettingsPatch,
 };
 use hellojohn_control::format::{ACCESS_FORMAT, APPLICATIONS_FORMAT};
-use hellojohn_control::{FIRST_PUBLISHED_FORMAT, ScopeName, TenantEntry, View};
+use hellojohn_control::{FIRST_PUBLISHED_FORMAT, TenantEntry, View};
 use hellojohn_crypto::secret::SecretString;
+use hellojohn_domain::applications::usual_scopes::usual_scopes;
 use tokio::time::Instant;
 
 use super::ControlPlaneService;
-
-/// Scopes of a new client that names none, as far as the scope catalogue has them.
-const USUAL_SCOPES: [&str; 4] = ["openid", "profile", "email", "offline_access"];
 
 /// RS256 first: applications that were told nothing expect it of ID tokens (OpenID Connect Dynamic Client Registration
 /// 1.0 §2). Access tokens are signed with EdDSA wherever the tenant has it.
@@ -127,18 +125,6 @@ pub(super) fn protect_public_client(patch: ClientPatch) -> ClientPatch {
     ClientPatch { require_pkce, ..patch }
 }
 
-/// The usual scopes that the tenant's scope catalogue has.
-fn usual_scopes(entry: &TenantEntry) -> Vec<ScopeName> {
-    let known = USUAL_SCOPES.into_iter().filter_map(|name| ScopeName::parse(name).ok());
-    known.filter(|name| entry.scopes.contains(name)).collect()
-}
-
-/// Whether the client has just the usual scopes, so that it does not insist on any of them.
-pub(crate) fn has_usual_scopes(client: &Client, entry: &TenantEntry) -> bool {
-    entry.tenant.settings.client_defaults == ClientDefaults::Compatible
-        && client.scopes == usual_scopes(entry)
-}
-
 /// The value that the patch sets, or the default. For a new document `null` is the same as nothing.
 pub(super) fn or_default<T>(patch: Patch<T>, default: impl FnOnce() -> T) -> Patch<T> {
     match patch {
@@ -149,7 +135,11 @@ pub(super) fn or_default<T>(patch: Patch<T>, default: impl FnOnce() -> T) -> Pat
 
 #[cfg(test)]
 mod tests {
-    use hellojohn_control::{Batch, ClientId, Command, Envelope, Issuer, Machine, Slug, Timestamp};
+    use hellojohn_control::documents::Client;
+    use hellojohn_control::{
+        Batch, ClientId, Command, Envelope, Issuer, Machine, ScopeName, Slug, Timestamp,
+    };
+    use hellojohn_domain::applications::usual_scopes::has_usual_scopes;
     use serde_json::{Value, json};
     use uuid::Uuid;
 

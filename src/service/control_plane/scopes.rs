@@ -6,8 +6,8 @@ use futures::{StreamExt as _, TryStreamExt as _};
 use hellojohn_cluster::{ProposeError, WriteOrigin};
 use hellojohn_control::documents::{ClientPatch, Patch, Scope, ScopeCatalogue, Tenant};
 use hellojohn_control::{Command, Outcome, Precondition, Reject, ScopeName, ScopesMode, Slug};
+use hellojohn_domain::applications::usual_scopes::has_usual_scopes;
 
-use super::new_documents::has_usual_scopes;
 use super::{ControlPlaneService, errors, origin, unexpected};
 use crate::user_store::UserStores;
 use crate::{Code, Error, Result, WriteContext};

@@ -27,7 +27,7 @@ mod userinfo;
 use std::sync::Arc;
 
 pub use authorize::outcome::{
-    AuthorizationResponse, AuthorizeOutcome, ConsentPrompt, LoginPrompt, OrganizationPrompt, with_query,
+    AuthorizationResponse, AuthorizeOutcome, ConsentPrompt, LoginPrompt, with_query,
 };
 pub use authorize::pushed_request::PushedRequestUri;
 pub use authorize::{AuthorizeInput, ConsentButton};

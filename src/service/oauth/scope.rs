@@ -2,11 +2,11 @@
 
 use hellojohn_control::documents::Client;
 use hellojohn_control::{ScopeName, TenantEntry};
+use hellojohn_domain::applications::usual_scopes::has_usual_scopes;
 use hellojohn_domain::oauth::consent::OFFLINE_SCOPE;
 
 use super::Params;
 use crate::access::resources::{allows_scope_at_any, find_allowed};
-use crate::control_plane::new_documents::has_usual_scopes;
 use crate::tokens::allowed_scopes;
 use crate::{Code, Error, Result};
 

@@ -11,6 +11,7 @@ mod invitations;
 mod locked;
 mod member_login;
 mod own_organizations;
+pub mod prompt;
 mod sources;
 
 use std::sync::Arc;

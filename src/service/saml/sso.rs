@@ -30,7 +30,7 @@ use super::SamlService;
 use super::attributes::{SamlUser, is_unconfirmed};
 use crate::access::{AccessPoint, AccessRefusal, AccountFacts, FactSource, check_client};
 use crate::audit::{AccountAction, AccountEvent, Requester};
-use crate::oauth::OrganizationPrompt;
+use crate::organizations::prompt::OrganizationPrompt;
 use crate::request::long_work::parse_message;
 use crate::sessions::BrowserUser;
 use crate::sessions::role_claims::read_session_rights;

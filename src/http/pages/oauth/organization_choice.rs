@@ -3,7 +3,8 @@
 use axum::response::Response;
 use hellojohn_domain::login::return_to::ReturnTo;
 use hellojohn_service::Result;
-use hellojohn_service::oauth::{OrganizationPrompt, TenantHint};
+use hellojohn_service::oauth::TenantHint;
+use hellojohn_service::organizations::prompt::OrganizationPrompt;
 use minijinja::{Value, context};
 
 use crate::pages::frame::page_request::PageRequest;

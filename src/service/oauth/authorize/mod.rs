@@ -31,7 +31,7 @@ use hellojohn_store::pg::oauth::consents::ConsentReach;
 use url::form_urlencoded;
 
 use self::current_login::CurrentLogin;
-use self::outcome::{ConsentPrompt, OrganizationPrompt};
+use self::outcome::ConsentPrompt;
 use self::pushed_request::PushedRequest;
 use self::request::{
     AuthorizationRequest, TwoFactors, another_user_expected, invalid_parameter, missing_parameter,
@@ -42,6 +42,7 @@ use super::{AuthorizationResponse, AuthorizeOutcome, LoginPrompt, OAuthService, 
 use crate::access::resources::describe_apis;
 use crate::access::{AccessPoint, AccessRefusal, AccessRequest, AccountFacts, FactSource, check_client};
 use crate::audit::{AccountAction, AccountEvent, AuditOutcome, Requester};
+use crate::organizations::prompt::OrganizationPrompt;
 use crate::request::login_target::{TenantClient, check_redirect_uri, client_ref};
 use crate::{AdminRights, Code, Error, Result};
 

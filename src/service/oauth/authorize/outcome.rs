@@ -2,14 +2,13 @@
 
 use hellojohn_control::documents::ResponseMode;
 use hellojohn_control::{ClientId, ScopeName, Slug};
-use hellojohn_domain::accounts::user::UserId;
 use hellojohn_domain::login::return_to::ReturnTo;
-use hellojohn_domain::organizations::{OrganizationChoice, OrganizationId};
+use hellojohn_domain::organizations::OrganizationId;
 use url::form_urlencoded;
 
 use crate::Error;
-use crate::access::{AccessRequest, AccountFacts, organization_choices};
 use crate::oauth::NamedClient;
+use crate::organizations::prompt::OrganizationPrompt;
 
 /// An answer to the client at its checked redirect URI.
 #[derive(Clone, PartialEq, Eq)]
@@ -104,32 +103,6 @@ pub struct ConsentPrompt {
     pub ui_locales: Option<String>,
     /// The address that repeats the request.
     pub return_to: ReturnTo,
-}
-
-/// The parameters of the page on which a user chooses an organization.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct OrganizationPrompt {
-    pub tenant: Slug,
-    pub client_id: ClientId,
-    pub user: UserId,
-    /// The user's email address.
-    pub email: String,
-    /// The language of their profile.
-    pub locale: Option<String>,
-    pub choices: Vec<OrganizationChoice>,
-}
-
-impl OrganizationPrompt {
-    pub(crate) fn new(request: &AccessRequest<'_>, client_id: &ClientId, facts: &AccountFacts) -> Self {
-        Self {
-            tenant: request.entry.tenant.slug.clone(),
-            client_id: client_id.clone(),
-            user: request.user.id,
-            email: request.user.label().to_owned(),
-            locale: request.user.locale.clone(),
-            choices: organization_choices(request, facts),
-        }
-    }
 }
 
 /// The outcome of an authorization request.
