@@ -44,7 +44,7 @@ use crate::pg::factors::trusted_devices::TrustedDevices;
 use crate::pg::factors::wrong_proofs::WrongProofs;
 use crate::pg::login::form_answers::FormAnswers;
 use crate::pg::login::known_devices::KnownDevices;
-use crate::pg::login::pending_logins::MfaTokens;
+use crate::pg::login::pending_logins::PendingLogins;
 use crate::pg::login::provider_logins::ProviderLogins;
 use crate::pg::oauth::client_assertions::{ClientAssertions, DpopProofs};
 use crate::pg::oauth::codes::AuthorizationCodes;
@@ -170,7 +170,7 @@ repositories! {
     totp: Totp,
     wrong_proofs: WrongProofs,
     recovery_codes: RecoveryCodes,
-    mfa_tokens: MfaTokens,
+    pending_logins: PendingLogins,
     trusted_devices: TrustedDevices,
     mail_tokens: MailTokens,
     known_devices: KnownDevices,

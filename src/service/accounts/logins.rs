@@ -52,7 +52,7 @@ pub(crate) async fn end_logins(
         Some(own) => work.refresh_tokens().revoke_others_of_user(user, own, now, reason, keys).await?,
         None => work.refresh_tokens().revoke_all_of_user(user, now, reason).await?,
     };
-    work.mfa_tokens().delete_of_user(user).await?;
+    work.pending_logins().delete_of_user(user).await?;
     work.sent_codes().delete_of_user(user).await?;
     work.trusted_devices().delete_of_user(user).await?;
     work.totp().delete_enrolment(user).await?;

@@ -202,13 +202,13 @@ impl ControlPlaneService {
     /// A login that waits for its second factor would otherwise become a session after the opening.
     async fn drop_closed_logins(&self, stores: &UserStores, entry: &TenantEntry) -> Result<()> {
         let mut work = stores.begin(&entry.tenant).await?;
-        for (token, login) in work.mfa_tokens().all().await? {
+        for (token, login) in work.pending_logins().all().await? {
             if !self.is_open(
                 entry,
                 login.target.client().map(|client| client.client_id.as_str()),
                 &login.first,
             ) {
-                work.mfa_tokens().use_up(&token).await?;
+                work.pending_logins().use_up(&token).await?;
             }
         }
         Ok(work.commit().await?)

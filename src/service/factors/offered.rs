@@ -56,7 +56,9 @@ impl SecondFactors {
         let Ok(token) = OpaqueToken::parse_of(TokenKind::Mfa, token.expose()) else { return Ok(None) };
         let Some(entry) = self.0.plane.view().tenant(token.tenant()).cloned() else { return Ok(None) };
         let (mut work, hash) = (self.0.stores.begin(&entry.tenant).await?, TokenHash(token.hash()));
-        let Some(login) = work.mfa_tokens().find(&hash, self.0.clock.now()).await? else { return Ok(None) };
+        let Some(login) = work.pending_logins().find(&hash, self.0.clock.now()).await? else {
+            return Ok(None);
+        };
         Ok(work.users().find_for_update(login.user_id).await?.map(|user| (work, entry, hash, user)))
     }
 }

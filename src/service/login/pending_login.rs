@@ -81,7 +81,7 @@ impl VerifiedLogin<'_> {
     ) -> AuditedResult<Vec<AccountAction>> {
         let mut actions = Vec::new();
         if let SecondFactorInput::Pending { token, .. } = self.second {
-            if !work.mfa_tokens().use_up(token).await? {
+            if !work.pending_logins().use_up(token).await? {
                 return Err(AuditedError::new(Code::InvalidMfaToken, "used_meanwhile"));
             }
             actions.push(AccountAction::MfaChallenge);
@@ -141,7 +141,7 @@ impl LoginService {
             password: fingerprint(user),
             expires_at: now.plus(MFA_TOKEN_TTL),
         };
-        work.mfa_tokens().insert(&TokenHash(token.hash()), &login).await?;
+        work.pending_logins().insert(&TokenHash(token.hash()), &login).await?;
         self.0.stores.commit_with_audit(work, events).await?;
         Ok(token)
     }
@@ -163,7 +163,7 @@ impl LoginService {
         let entry = view.tenant(token.tenant()).ok_or_else(invalid)?;
         let hash = TokenHash(token.hash());
         let mut work = self.0.stores.read(&entry.tenant).await?;
-        let login = work.mfa_tokens().find(&hash, self.0.clock.now()).await?;
+        let login = work.pending_logins().find(&hash, self.0.clock.now()).await?;
         // The rate limit may call Redis, so the database connection is returned first.
         work.commit().await?;
         let client_id =
@@ -259,7 +259,7 @@ impl LoginService {
         let user = user.ok_or_else(|| invalid("account_gone"))?;
         // Read after the lock, because the wait for it can be long.
         let now = self.0.clock.now();
-        let login = work.mfa_tokens().find(hash, now).await?.ok_or_else(|| invalid("used_meanwhile"))?;
+        let login = work.pending_logins().find(hash, now).await?.ok_or_else(|| invalid("used_meanwhile"))?;
         let view = self.0.plane.view();
         let entry = view.tenant(tenant).cloned().ok_or_else(|| invalid("tenant_gone"))?;
         let client = login.target.client();

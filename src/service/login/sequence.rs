@@ -244,7 +244,7 @@ impl LoginService {
                 Err(why) => {
                     let mut refused = event;
                     if let SecondFactorInput::Pending { token, .. } = second {
-                        work.mfa_tokens().count_wrong(token).await?;
+                        work.pending_logins().count_wrong(token).await?;
                         refused = event_of(AccountAction::MfaChallenge);
                     }
                     return Err(self.0.factors.count_wrong_factor(work, user.id, &refused, why).await);
@@ -295,7 +295,7 @@ impl LoginService {
                 preceding.into_iter().chain([event]).chain(factor_event).collect()
             }
             SecondFactorInput::Pending { token, trust, .. } => {
-                if !work.mfa_tokens().use_up(token).await? {
+                if !work.pending_logins().use_up(token).await? {
                     return Err(AuditedError::new(Code::InvalidMfaToken, "used_meanwhile"));
                 }
                 if let Some(device) = trust {

@@ -128,7 +128,7 @@ impl LoginService {
         let Ok(token) = OpaqueToken::parse_of(TokenKind::Mfa, token.expose()) else { return Ok(None) };
         let Some(entry) = self.0.plane.view().tenant(token.tenant()).cloned() else { return Ok(None) };
         let mut work = self.0.stores.read(&entry.tenant).await?;
-        let login = work.mfa_tokens().find(&TokenHash(token.hash()), self.0.clock.now()).await?;
+        let login = work.pending_logins().find(&TokenHash(token.hash()), self.0.clock.now()).await?;
         // Any other pending login still lacks its second factor or its new password.
         let login = login.filter(|login| login.terms_factor.is_some());
         let user = match &login {
@@ -165,7 +165,7 @@ impl LoginService {
             }
             work.accept_terms(user.id, terms, self.0.clock.now()).await?;
         }
-        if !work.mfa_tokens().use_up(&hash).await? {
+        if !work.pending_logins().use_up(&hash).await? {
             return Err(invalid("used_meanwhile"));
         }
         let login = VerifiedLogin {

@@ -73,7 +73,7 @@ impl LoginService {
             password: fingerprint(user),
             expires_at: self.0.clock.now().plus(self.0.social.code_ttl),
         };
-        work.mfa_tokens().insert(&TokenHash(token.hash()), &login).await?;
+        work.pending_logins().insert(&TokenHash(token.hash()), &login).await?;
         self.0.stores.commit_with_audit(work, events).await?;
         Ok(SecretString::from(token.expose()))
     }
@@ -103,7 +103,7 @@ impl LoginService {
             self.0.plane.view().tenant(token.tenant()).cloned().ok_or_else(|| dead("unknown tenant"))?;
         let hash = TokenHash(token.hash());
         let mut work = self.0.stores.begin(&entry.tenant).await?;
-        let login = work.mfa_tokens().find(&hash, self.0.clock.now()).await?;
+        let login = work.pending_logins().find(&hash, self.0.clock.now()).await?;
         let login = login.ok_or_else(|| dead("unknown"))?;
         let client_id = login.target.client().map(|client| client.client_id.clone());
         let client_id = client_id.as_ref().map(ClientId::as_str);
@@ -123,7 +123,7 @@ impl LoginService {
         let named = shown.client_id.as_ref().map(ClientId::as_str);
         if !is_from_starter(login, shown) || named.is_some_and(|named| Some(named) != event.client_id) {
             // Somebody else knows the code, so it is used up, as with authorization codes.
-            work.mfa_tokens().use_up(hash).await?;
+            work.pending_logins().use_up(hash).await?;
             work.commit().await?;
             return Err(AuditedError::new(Code::InvalidLoginCode, "not_who_began"));
         }
@@ -135,7 +135,7 @@ impl LoginService {
         if let LoginTarget::Tokens(_, RequestedTokens::OwnApi(_, organization)) = &mut target {
             organization.clone_from(&shown.organization);
         }
-        if !work.mfa_tokens().use_up(hash).await? {
+        if !work.pending_logins().use_up(hash).await? {
             return Err(AuditedError::new(Code::InvalidLoginCode, "used_meanwhile"));
         }
         let factors = ProviderFactors {

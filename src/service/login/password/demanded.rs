@@ -108,7 +108,7 @@ impl LoginService {
         let Some(entry) = self.0.plane.view().tenant(token.tenant()).cloned() else { return Ok(None) };
         let hash = TokenHash(token.hash());
         let mut work = self.0.stores.read(&entry.tenant).await?;
-        let login = work.mfa_tokens().find(&hash, self.0.clock.now()).await?;
+        let login = work.pending_logins().find(&hash, self.0.clock.now()).await?;
         // Any other pending login still lacks its second factor.
         let login = login.filter(|login| login.second_amr.is_some());
         let user = match &login {

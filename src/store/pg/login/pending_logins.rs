@@ -20,7 +20,7 @@ use crate::unit_of_work::UnitOfWork;
 
 /// The pending logins of the unit of work's tenant.
 #[derive(Debug)]
-pub struct MfaTokens<'a>(pub(crate) &'a mut UnitOfWork);
+pub struct PendingLogins<'a>(pub(crate) &'a mut UnitOfWork);
 
 // All have the same lifetime, so sorting by end is sorting by start.
 const INSERT: &str = "WITH over AS ( \
@@ -88,7 +88,7 @@ impl DomainRow for PendingLogin {
     }
 }
 
-impl MfaTokens<'_> {
+impl PendingLogins<'_> {
     /// Stores an unfinished login and keeps the account's nine newest others. The account's row must be locked.
     pub async fn insert(&mut self, hash: &TokenHash, login: &PendingLogin) -> Result<(), StoreError> {
         let client = login.target.client();
