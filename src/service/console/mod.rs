@@ -5,6 +5,7 @@
 //! works through the administrators' API, with a token for each call.
 
 pub mod api_authorizer;
+mod domain_check;
 pub mod explain;
 mod history;
 mod owner_setup;

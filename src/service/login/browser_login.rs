@@ -53,7 +53,7 @@ impl LoginService {
     }
 
     /// The target of a login at a browser, if it allows this first factor.
-    pub(super) fn target_of_entry(&self, entry: &BrowserEntry, first: &FirstFactor) -> Result<LoginTarget> {
+    pub(crate) fn target_of_entry(&self, entry: &BrowserEntry, first: &FirstFactor) -> Result<LoginTarget> {
         let browser =
             self.browser_target(&entry.tenant, entry.client_id.as_ref(), entry.return_to.clone())?;
         self.0.access.check_method(&browser.entry, browser.client.as_deref(), first)?;
@@ -61,7 +61,7 @@ impl LoginService {
     }
 
     /// Audits a refusal, or ends the session that a new one replaces.
-    pub(super) async fn finish_entry(
+    pub(crate) async fn finish_entry(
         &self,
         event: &AccountEvent<'_>,
         entry: &BrowserEntry,

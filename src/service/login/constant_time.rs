@@ -12,7 +12,7 @@ const SLOT: Duration = Duration::from_millis(100);
 const SHORT_SLOT: Duration = Duration::from_millis(20);
 
 /// Runs `work` and returns its result at the end of a slot.
-pub(super) async fn with_constant_time<T>(work: impl Future<Output = T>) -> T {
+pub(crate) async fn with_constant_time<T>(work: impl Future<Output = T>) -> T {
     let begun = Instant::now();
     let done = work.await;
     sleep(rest_of_slot(SLOT, begun.elapsed())).await;

@@ -47,7 +47,7 @@ pub enum LoginOutcome {
 
 impl LoginOutcome {
     /// The session of a login that has no second factor left to show. Open terms are an error that has their token.
-    pub(super) fn into_session(self) -> AuditedResult<NewSession> {
+    pub(crate) fn into_session(self) -> AuditedResult<NewSession> {
         match self {
             Self::Session(session) => Ok(session),
             Self::TermsRequired(token, terms) => Err(AuditedError::after_audit(
@@ -61,23 +61,23 @@ impl LoginOutcome {
 
 /// A login whose first factor was verified.
 #[derive(Clone, Copy)]
-pub(super) struct VerifiedLogin<'a> {
-    pub(super) target: &'a LoginTarget,
+pub(crate) struct VerifiedLogin<'a> {
+    pub(crate) target: &'a LoginTarget,
     /// The account. Its row must be locked.
-    pub(super) user: &'a User,
-    pub(super) first: &'a FirstFactor,
+    pub(crate) user: &'a User,
+    pub(crate) first: &'a FirstFactor,
     /// When the first factor was shown, if that was earlier: the user may have logged in at the provider long ago.
-    pub(super) first_factor_at: Option<Timestamp>,
-    pub(super) second: SecondFactorInput<'a>,
+    pub(crate) first_factor_at: Option<Timestamp>,
+    pub(crate) second: SecondFactorInput<'a>,
     /// An action that takes effect together with the login, such as the registration.
-    pub(super) preceding: Option<AccountEvent<'a>>,
+    pub(crate) preceding: Option<AccountEvent<'a>>,
     /// The audit event of the login.
-    pub(super) event: AccountEvent<'a>,
+    pub(crate) event: AccountEvent<'a>,
 }
 
 /// How the second factor of a login is shown.
 #[derive(Clone, Copy)]
-pub(super) enum SecondFactorInput<'a> {
+pub(crate) enum SecondFactorInput<'a> {
     /// Together with the first factor, or not yet.
     SameRequest {
         proof: Option<&'a SecondFactorProof>,
@@ -99,7 +99,7 @@ impl LoginService {
     /// The target of the login that follows a registration or a password reset. `None` if the user lacks a group, an
     /// organization, a second factor, a confirmation or accepted terms for its tokens, because that must not undo the
     /// new account or password.
-    pub(super) async fn optional_login(
+    pub(crate) async fn optional_login(
         &self,
         work: &mut UnitOfWork,
         target: Option<LoginTarget>,
@@ -158,7 +158,7 @@ impl LoginService {
     /// Checks account state and second factor, then starts the session or stores a pending login. Commits `work`.
     ///
     /// A login that must replace its password ends with `password_change_required`, which has the token for that step.
-    pub(super) async fn complete_login(
+    pub(crate) async fn complete_login(
         &self,
         mut work: UnitOfWork,
         login: VerifiedLogin<'_>,

@@ -11,7 +11,7 @@ use crate::organizations::BoundSource;
 
 impl LoginService {
     /// Makes the user of a login a member of the source's organization, with the roles that the user's groups give.
-    pub(super) async fn admit_member(
+    pub(crate) async fn admit_member(
         &self,
         work: &mut UnitOfWork,
         requester: &Requester,

@@ -14,7 +14,7 @@ impl LoginService {
     ///
     /// # Errors
     /// As [`Self::client_for_users`], and what the access policy refuses.
-    pub(super) fn client_for_password_login(
+    pub(crate) fn client_for_password_login(
         &self,
         tenant: &Slug,
         client_id: &ClientId,

@@ -9,7 +9,7 @@ use super::factor_change::FreshAccount;
 use super::{OwnAccountService, event};
 use crate::accounts::{LogoutCause, end_logins};
 use crate::audit::{AccountAction, Requester};
-use crate::login::{ProviderRedirect, SocialStart, SocialTarget};
+use crate::federation::{ProviderRedirect, SocialStart, SocialTarget};
 use crate::request::limits::{LimitedAccount, LimitedAction};
 use crate::sources::linker::remove_provider_roles;
 use crate::tokens::authenticator::token_user_of;

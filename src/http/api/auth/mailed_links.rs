@@ -11,7 +11,8 @@ use hellojohn_api::operations::mail::{
 use hellojohn_crypto::cookie_tokens::CookieTokens;
 use hellojohn_crypto::opaque_token::{OpaqueToken, TokenKind};
 use hellojohn_service::audit::Requester;
-use hellojohn_service::login::{LinkRequest, LoginService, PasswordReset};
+use hellojohn_service::login::LoginService;
+use hellojohn_service::registration::{LinkRequest, PasswordReset};
 use hellojohn_service::{Code, Error, FieldError};
 
 use super::accepted;

@@ -4,7 +4,8 @@ use axum::extract::State;
 use axum::http::{HeaderMap, StatusCode};
 use hellojohn_api::operations::accounts::{OwnAccountBody, RegisterBody, RegisteredBody};
 use hellojohn_service::audit::Requester;
-use hellojohn_service::login::{FirstSession, LoginService, Registration, RegistrationOutcome};
+use hellojohn_service::login::LoginService;
+use hellojohn_service::registration::{FirstSession, Registration, RegistrationOutcome};
 use hellojohn_service::sessions::NewSession;
 
 use super::refresh_cookie::refresh_cookie_header;

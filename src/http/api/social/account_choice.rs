@@ -4,7 +4,7 @@
 
 use axum::http::{HeaderMap, HeaderValue};
 use hellojohn_control::Slug;
-use hellojohn_service::login::SocialOutcome;
+use hellojohn_service::federation::SocialOutcome;
 use hellojohn_service::{Code, Result};
 
 use crate::server::cookies::{self, CookieRules};

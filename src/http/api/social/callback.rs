@@ -8,7 +8,8 @@ use hellojohn_api::operations::accounts::LoginResponse;
 use hellojohn_api::operations::session::BrowserSessionBody;
 use hellojohn_api::operations::social::{CODE, ERROR, ERROR_DESCRIPTION, ISS, STATE, USER};
 use hellojohn_service::audit::Requester;
-use hellojohn_service::login::{LoginService, SocialLogin, SocialOutcome, SocialReturn, SocialTarget};
+use hellojohn_service::federation::{SocialLogin, SocialOutcome, SocialReturn, SocialTarget};
+use hellojohn_service::login::LoginService;
 use hellojohn_service::oauth::{OAuthService, Params};
 use hellojohn_service::{Code, Error};
 use serde::Deserialize;
@@ -16,14 +17,13 @@ use serde_json::{Value, json};
 use url::form_urlencoded::Serializer;
 
 use super::{COOKIE, account_choice, reads_pages, redirect, redirect_to_application};
-use crate::ApiResult;
 use crate::api::auth::login_response;
 use crate::api::oauth2;
-use crate::pages;
 use crate::server::cookies::{self, CookieRules};
 use crate::server::extract::{Extracted, PathTenant};
 use crate::server::relative_address::relative_address;
 use crate::server::router::TypedResponse;
+use crate::{ApiResult, pages};
 
 /// The provider in the path.
 #[derive(Debug, Deserialize)]

@@ -5,7 +5,8 @@ use axum::http::HeaderMap;
 use hellojohn_api::operations::accounts::{LoginResponse, TokensBody};
 use hellojohn_api::operations::social::CollectLoginBody;
 use hellojohn_service::audit::Requester;
-use hellojohn_service::login::{LoginCodeRequest, LoginService};
+use hellojohn_service::federation::LoginCodeRequest;
+use hellojohn_service::login::LoginService;
 
 use super::COOKIE;
 use crate::ApiResult;

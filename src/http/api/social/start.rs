@@ -11,7 +11,8 @@ use hellojohn_crypto::pkce::CodeChallenge;
 use hellojohn_domain::factors::mfa::LOA_TWO;
 use hellojohn_domain::login::return_to::ReturnTo;
 use hellojohn_service::audit::Requester;
-use hellojohn_service::login::{LoginService, SocialStart, SocialTarget};
+use hellojohn_service::federation::{SocialStart, SocialTarget};
+use hellojohn_service::login::LoginService;
 use hellojohn_service::oauth::{OAuthService, PageTenant, Params};
 use hellojohn_service::{Code, Error, Result};
 

@@ -11,7 +11,7 @@ use axum::http::{HeaderMap, header};
 use axum::response::{IntoResponse as _, Response};
 use hellojohn_control::Slug;
 use hellojohn_service::Error;
-use hellojohn_service::login::FormTurn;
+use hellojohn_service::request::FormTurn;
 use serde::{Deserialize, Serialize};
 use zeroize::Zeroizing;
 

@@ -5,8 +5,9 @@ use axum::http::StatusCode;
 use axum::response::Response;
 use hellojohn_service::Code;
 use hellojohn_service::audit::Requester;
-use hellojohn_service::login::{LinkRequest, LoginService};
+use hellojohn_service::login::LoginService;
 use hellojohn_service::oauth::Params;
+use hellojohn_service::registration::LinkRequest;
 use minijinja::{Value, context};
 
 use crate::ApiResult;

@@ -15,14 +15,14 @@ use hellojohn_store::UnitOfWork;
 use hellojohn_store::pg::accounts::mail_tokens::NewToken;
 use hellojohn_store::pg::organizations::invitations::OrganizationInvitation;
 
-use super::LoginService;
-use super::directory::is_of_directory;
 use super::mailed_token::MailedToken;
 use crate::access::is_in_sso_only_domain;
 use crate::accounts::creation::{AccountOrigin, create_account};
 use crate::accounts::default_groups::could_register;
 use crate::audit::{AdminAction, AdminEvent, Administrator, Requester};
 use crate::delivery::mail::Recipient;
+use crate::login::LoginService;
+use crate::login::directory::is_of_directory;
 use crate::organizations::{
     LastOwner, LockedOrganization, checked_member_roles, lock_organizations_first, organization_settings,
 };

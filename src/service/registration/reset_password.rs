@@ -9,12 +9,12 @@ use hellojohn_store::UnitOfWork;
 use hellojohn_store::pg::accounts::mail_tokens::ResetToken;
 
 use super::mailed_token::{MailedToken, event};
-use super::sequence::{LoginOutcome, SecondFactorInput, VerifiedLogin};
-use super::{LoginService, parse_password};
 use crate::access::check_password_api;
 use crate::accounts::PasswordUpdate;
 use crate::accounts::fields::{FieldErrors, password_policy_of};
 use crate::audit::{AccountAction, AccountEvent, Requester};
+use crate::login::sequence::{LoginOutcome, SecondFactorInput, VerifiedLogin};
+use crate::login::{LoginService, parse_password};
 use crate::oauth::PresentedClient;
 use crate::organizations::lock_organizations_first;
 use crate::request::limits::LimitedAction;

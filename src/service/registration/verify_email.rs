@@ -3,9 +3,9 @@
 use hellojohn_crypto::cookie_tokens::CookieTokens;
 use hellojohn_crypto::secret::SecretString;
 
-use super::LoginService;
 use super::mailed_token::event;
 use crate::audit::{AccountAction, Requester};
+use crate::login::LoginService;
 use crate::request::limits::LimitedAction;
 use crate::sources::linker::is_session_of_creator;
 use crate::{Code, Result};

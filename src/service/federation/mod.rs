@@ -15,3 +15,7 @@ pub(crate) mod start;
 mod state;
 mod test_login;
 mod trusted_mfa;
+
+pub use self::finish::{SocialLogin, SocialOutcome, SocialReturn};
+pub use self::login_code::LoginCodeRequest;
+pub use self::start::{ProviderRedirect, SocialStart, SocialTarget};

@@ -11,9 +11,6 @@ use hellojohn_domain::runtime::rng;
 use hellojohn_store::RequestScope;
 use serde_json::{Map, Value};
 
-use super::constant_time::with_constant_time;
-use super::sequence::{LoginOutcome, SecondFactorInput, VerifiedLogin};
-use super::{LoginService, parse_password};
 use crate::access::{check_password_api, is_in_sso_only_domain};
 use crate::accounts::attributes::check_registered_attributes;
 use crate::accounts::creation::{AccountOrigin, create_account};
@@ -21,6 +18,9 @@ use crate::accounts::default_groups::is_in_registration_domains;
 use crate::accounts::fields::{FieldErrors, password_policy_of};
 use crate::audit::{AccountAction, AccountEvent, AuditOutcome, Requester};
 use crate::delivery::mail::Recipient;
+use crate::login::constant_time::with_constant_time;
+use crate::login::sequence::{LoginOutcome, SecondFactorInput, VerifiedLogin};
+use crate::login::{LoginService, parse_password};
 use crate::oauth::PresentedClient;
 use crate::request::limits::{LimitedAccount, LimitedAction};
 use crate::request::login_target::{BrowserTarget, LoginTarget, RequestedTokens, TenantClient};
@@ -110,7 +110,7 @@ impl LoginService {
         findings.into_result()?;
         let email = email.ok_or_else(|| Error::internal("an invalid address was accepted"))?;
         // The account would stand in the way of the directory's user.
-        if super::directory::is_of_directory(tenant, &email) {
+        if crate::login::directory::is_of_directory(tenant, &email) {
             return Err(Error::new(Code::RegistrationClosed)
                 .detail("users with such an address log in with their company's password"));
         }

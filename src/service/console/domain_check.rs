@@ -2,7 +2,7 @@
 
 use hellojohn_control::Slug;
 
-use super::LoginService;
+use crate::login::LoginService;
 use crate::{AdminRights, Result};
 
 impl LoginService {

@@ -7,15 +7,15 @@ use hellojohn_crypto::opaque_token::{OpaqueToken, TokenKind};
 use hellojohn_crypto::secret::SecretString;
 use hellojohn_domain::accounts::user::UserId;
 
-use super::LoginService;
 use crate::access::check_tenant;
 use crate::audit::{AccountAction, AccountEvent, AuditOutcome, Requester};
+use crate::login::LoginService;
 use crate::{Code, Result};
 
 /// A token and its tenant.
 pub(super) struct MailedToken {
-    pub(super) hash: [u8; 32],
-    pub(super) entry: Arc<TenantEntry>,
+    pub(crate) hash: [u8; 32],
+    pub(crate) entry: Arc<TenantEntry>,
 }
 
 impl LoginService {
@@ -28,7 +28,7 @@ impl LoginService {
     }
 }
 
-pub(super) fn event<'a>(
+pub(crate) fn event<'a>(
     requester: &'a Requester,
     presented: &'a MailedToken,
     action: AccountAction,

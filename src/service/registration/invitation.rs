@@ -15,14 +15,14 @@ use hellojohn_texts::device;
 use serde_json::{Value, json};
 
 use super::mailed_token::MailedToken;
-use super::sequence::{LoginOutcome, SecondFactorInput, VerifiedLogin};
-use super::{BrowserEntry, LoginService};
 use crate::access::linked_providers;
 use crate::accounts::{FactorChange, FactorChanger};
 use crate::audit::{AccountAction, AccountEvent, AuditedError, AuditedResult, Requester};
 use crate::factors::passkey::{NewPasskey, PasskeyKind};
 use crate::factors::passkey_ceremonies::PasskeyProof;
 use crate::factors::{SecondFactor as _, has_own_factor};
+use crate::login::sequence::{LoginOutcome, SecondFactorInput, VerifiedLogin};
+use crate::login::{BrowserEntry, LoginService};
 use crate::request::limits::LimitedAction;
 use crate::request::login_target::LoginTarget;
 use crate::{Code, Result};

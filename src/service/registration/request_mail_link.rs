@@ -11,12 +11,12 @@ use hellojohn_domain::delivery::mail::MailKind;
 use hellojohn_domain::login::first_factor::FirstFactor;
 use hellojohn_store::UnitOfWork;
 
-use super::LoginService;
-use super::constant_time::with_constant_time;
 use crate::access::check_tenant;
 use crate::accounts::fields::FieldErrors;
 use crate::audit::{AccountAction, AccountEvent, AuditOutcome, Requester};
 use crate::delivery::mail::Recipient;
+use crate::login::LoginService;
+use crate::login::constant_time::with_constant_time;
 use crate::request::limits::{LimitedAccount, LimitedAction};
 use crate::request::principal::Authorizer as _;
 use crate::tokens::authenticator::token_user_of;

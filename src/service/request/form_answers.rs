@@ -16,7 +16,7 @@ use hellojohn_tasks::TaskContext;
 use tokio::sync::oneshot;
 use tokio::time::{sleep, timeout};
 
-use super::LoginService;
+use crate::login::LoginService;
 use crate::{Code, Error, Result};
 
 /// How long an answer is given again.
