@@ -283,6 +283,7 @@ fn start_jobs(process: &ProcessHandles, life: &Lifecycle, assembled: &Assembled)
         health: state.health.clone(),
         control_plane: state.control_plane.clone(),
         login_service: login_service.clone(),
+        saml: state.saml.clone(),
         users: state.users.clone(),
         scim: state.scim.clone(),
         pictures: state.pictures.clone(),

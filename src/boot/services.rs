@@ -37,7 +37,7 @@ use hellojohn_service::accounts::AccountChanges;
 use hellojohn_service::accounts::settings::AccountSettings;
 use hellojohn_service::console::api_authorizer::ApiAuthorizer;
 use hellojohn_service::console::explain::{ExplainService, RecentRefusals};
-use hellojohn_service::console::{ConsoleService, ConsoleTickets};
+use hellojohn_service::console::{ConsoleService, ConsoleTickets, DomainCheck};
 use hellojohn_service::control_plane::{ControlPlaneService, ControlPlaneSettings};
 use hellojohn_service::delivery::sent_codes::SentCodes;
 use hellojohn_service::delivery::{
@@ -48,6 +48,7 @@ use hellojohn_service::events::webhooks::WebhookService;
 use hellojohn_service::events::{EventFeed, ListenerHub};
 use hellojohn_service::factors::passkey_ceremonies::PasskeyCeremonies;
 use hellojohn_service::factors::{FactorParts, SecondFactors};
+use hellojohn_service::federation::{FederationParts, FederationService};
 use hellojohn_service::health::clock_watch::ClockWatch;
 use hellojohn_service::health::heartbeats::HeartbeatWriter;
 use hellojohn_service::health::lost_time::LostTimeService;
@@ -59,8 +60,11 @@ use hellojohn_service::organizations::{OrganizationParts, OrganizationService};
 use hellojohn_service::own_account::{OwnAccountParts, OwnAccountService};
 use hellojohn_service::pictures::PictureService;
 use hellojohn_service::provisioning::ProvisioningService;
+use hellojohn_service::registration::{RegistrationParts, RegistrationService};
+use hellojohn_service::request::form_answers::{RepeatedFormParts, RepeatedForms};
 use hellojohn_service::request::limits::RateLimiter;
 use hellojohn_service::roles::{RoleParts, RoleService};
+use hellojohn_service::saml::{SamlParts, SamlService};
 use hellojohn_service::sessions::{SessionParts, Sessions};
 use hellojohn_service::sources::linker::AccountLinker;
 use hellojohn_service::sources::providers::SocialLogins;
@@ -268,7 +272,6 @@ impl Services {
             factors: factors.clone(),
             codes: codes.clone(),
             passkeys: passkeys.clone(),
-            outbound: outbound.clone(),
             directories: DirectoryClient::new(config.server.directory_networks.clone()),
             sealing: sealing.clone(),
             mails: mails.clone(),
@@ -280,11 +283,66 @@ impl Services {
             clock: Arc::clone(&clock),
             rng: Arc::clone(&rng),
         });
+        let saml = SamlService::new(SamlParts {
+            login: login_service.clone(),
+            plane: plane.clone(),
+            stores: stores.clone(),
+            sessions: sessions.clone(),
+            social: Arc::clone(&social),
+            access: access.clone(),
+            sealing: sealing.clone(),
+            outbound: outbound.clone(),
+            public_url: config.server.public_url.as_str().to_owned(),
+            clock: Arc::clone(&clock),
+            rng: Arc::clone(&rng),
+        });
+        let federation = FederationService::new(FederationParts {
+            login: login_service.clone(),
+            saml: saml.clone(),
+            accounts: accounts.clone(),
+            plane: plane.clone(),
+            stores: stores.clone(),
+            sessions: sessions.clone(),
+            linker: linker.clone(),
+            mails: mails.clone(),
+            social: Arc::clone(&social),
+            access: access.clone(),
+            limits: limits.clone(),
+            clock: Arc::clone(&clock),
+            rng: Arc::clone(&rng),
+        });
+        let registration = RegistrationService::new(RegistrationParts {
+            login: login_service.clone(),
+            accounts: accounts.clone(),
+            plane: plane.clone(),
+            stores: stores.clone(),
+            hashes: Arc::clone(&hashes),
+            sessions: sessions.clone(),
+            factors: factors.clone(),
+            linker: linker.clone(),
+            passkeys: passkeys.clone(),
+            mails: mails.clone(),
+            authenticator: authenticator.clone(),
+            access: access.clone(),
+            limits: limits.clone(),
+            settings: Arc::clone(&settings),
+            clock: Arc::clone(&clock),
+            rng: Arc::clone(&rng),
+        });
+        let repeated_forms = RepeatedForms::new(RepeatedFormParts {
+            plane: plane.clone(),
+            stores: stores.clone(),
+            hashes: Arc::clone(&hashes),
+            clock: Arc::clone(&clock),
+            rng: Arc::clone(&rng),
+        });
+        let domain_check = DomainCheck { plane: plane.clone(), outbound: outbound.clone() };
         let pictures = PictureService::new(Arc::clone(&config), stores.clone())?;
         let own_account = OwnAccountService::new(OwnAccountParts {
             accounts: accounts.clone(),
             pictures: pictures.clone(),
             login: login_service.clone(),
+            federation: federation.clone(),
             sessions: sessions.clone(),
             factors: factors.clone(),
             codes,
@@ -332,6 +390,7 @@ impl Services {
         let users = UserService::new(UserServiceParts {
             accounts,
             login: login_service.clone(),
+            registration: registration.clone(),
             factors,
             linker,
             sealing: sealing.clone(),
@@ -352,6 +411,7 @@ impl Services {
             plane: plane.clone(),
             stores: stores.clone(),
             login_service: login_service.clone(),
+            saml: saml.clone(),
             sessions,
             access: access.clone(),
             authenticator: authenticator.clone(),
@@ -451,6 +511,11 @@ impl Services {
             events,
             control_plane,
             login_service,
+            saml,
+            federation,
+            registration,
+            repeated_forms,
+            domain_check,
             own_account,
             pictures,
             users,

@@ -26,6 +26,7 @@ use hellojohn_service::login::LoginService;
 use hellojohn_service::pictures::PictureService;
 use hellojohn_service::provisioning::ProvisioningService;
 use hellojohn_service::request::limits::RateLimiter;
+use hellojohn_service::saml::SamlService;
 use hellojohn_service::sources::scim::ScimService;
 use hellojohn_service::user_store::UserStores;
 use hellojohn_service::users::UserService;
@@ -44,6 +45,8 @@ pub struct JobParts {
     pub control_plane: ControlPlaneService,
     /// Logins.
     pub login_service: LoginService,
+    /// Fetches the metadata of SAML parties.
+    pub saml: SamlService,
     /// The accounts of users.
     pub users: UserService,
     /// Inbound SCIM.
@@ -189,7 +192,7 @@ pub const JOBS: &[Job] = jobs! {
     // Ends the sessions of users whom their directory has disabled. Each directory is due less often.
     "directories", EveryNode, secs(20), minutes(10), None, |node| node.login_service.watch_directories();
     // Fetches the metadata of SAML providers and applications, each once an hour.
-    "saml metadata", EveryNode, minutes(5), minutes(10), None, |node| node.login_service.saml().refresh_metadata();
+    "saml metadata", EveryNode, minutes(5), minutes(10), None, |node| node.saml.refresh_metadata();
     // Removes deleted pictures from the bucket.
     "pictures", Leader, minutes(1), minutes(10), None, |node| node.control_plane.clean_bucket(&node.stores, &node.pictures);
     // Reads the time of the last good backup, for its metric and the console.

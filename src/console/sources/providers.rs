@@ -86,7 +86,7 @@ async fn test_unsaved(visit: &Visit, body: &Value) -> Result<Result<(), String>,
         Error::bad_input(Code::InvalidParameter, "a field has a wrong value; save to see which")
     })?;
     let draft = visit.app().control_plane.draft_tenant(visit.rights(), &visit.tenant()?, input)?;
-    Ok(visit.app().login_service.test_new_provider(&visit.administrator()?, draft, &visit.id).await?)
+    Ok(visit.app().federation.test_new_provider(&visit.administrator()?, draft, &visit.id).await?)
 }
 
 fn editor_of<'a>(visit: &'a Visit, entry: &TenantEntry, preset: &ProviderPreset) -> Editor<'a> {

@@ -37,7 +37,7 @@ pub(crate) async fn test(visit: Visit) -> Shown {
             Err(problem) => return Err(problem),
         },
         "provider" => {
-            let tested = app.login_service.test_provider(visit.rights(), &tenant, of).await?;
+            let tested = app.federation.test_provider(visit.rights(), &tenant, of).await?;
             (tested.map(|()| of.to_owned()), format!("/providers/{}", segment(of)))
         }
         "directory" => {
@@ -50,7 +50,7 @@ pub(crate) async fn test(visit: Visit) -> Shown {
         "saml" => {
             visit.rights().check_task(AdminTask::Manage)?;
             visit.rights().check_tenant(&tenant)?;
-            let address = match app.login_service.saml().test_url(&tenant, of).await {
+            let address = match app.saml.test_url(&tenant, of).await {
                 Err(error) if error.code() == Code::ProviderFailed => {
                     Err(error.private_context().unwrap_or_default().to_owned())
                 }

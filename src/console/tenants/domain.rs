@@ -39,7 +39,7 @@ pub(crate) async fn edit(visit: Visit) -> Shown {
             Err(refusal) => problem = Some(refusal),
         }
     } else if visit.is_post() && !url.is_empty() {
-        tested = Some(visit.app().login_service.test_domain(visit.rights(), &entry.tenant.slug, url).await?);
+        tested = Some(visit.app().domain_check.test_domain(visit.rights(), &entry.tenant.slug, url).await?);
     }
     let page = DomainPage {
         form: editor.view_in_tenant(problem.as_ref()).await?,

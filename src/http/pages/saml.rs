@@ -8,7 +8,7 @@ use hellojohn_control::Slug;
 use hellojohn_domain::login::return_to::{CHOICE_PARAM, ReturnTo};
 use hellojohn_service::audit::Requester;
 use hellojohn_service::login::LoginService;
-use hellojohn_service::saml::{SamlReturn, SsoOutcome, SsoTicket};
+use hellojohn_service::saml::{SamlReturn, SamlService, SsoOutcome, SsoTicket};
 use hellojohn_service::{Code, Error, Result};
 use hellojohn_texts::text;
 use minijinja::context;
@@ -102,26 +102,26 @@ impl<S: Sync> FromRequest<S> for Extracted<SamlMessage> {
 }
 
 async fn metadata(
-    State(login_service): State<LoginService>,
+    State(saml): State<SamlService>,
     _: PageRequest,
     Path(path): Path<SamlPath>,
 ) -> ApiResult<Response> {
-    let xml = login_service.saml().metadata(&path.slug, path.provider.as_deref())?;
+    let xml = saml.metadata(&path.slug, path.provider.as_deref())?;
     Ok(([(header::CONTENT_TYPE, HeaderValue::from_static("application/samlmetadata+xml"))], xml)
         .into_response())
 }
 
 async fn sso(
-    State(login_service): State<LoginService>,
+    State(saml): State<SamlService>,
     visit: PageRequest,
     Path(path): Path<SamlPath>,
     Extracted(message): Extracted<SamlMessage>,
 ) -> ApiResult<Response> {
-    Ok(come_back(&visit, &path.slug, &login_service.saml().begin_sso(&path.slug, &message).await?)?)
+    Ok(come_back(&visit, &path.slug, &saml.begin_sso(&path.slug, &message).await?)?)
 }
 
 async fn start(
-    State(login_service): State<LoginService>,
+    State(saml): State<SamlService>,
     visit: PageRequest,
     Path(path): Path<SamlPath>,
     RawQuery(query): RawQuery,
@@ -130,7 +130,7 @@ async fn start(
     Ok(come_back(
         &visit,
         &path.slug,
-        &login_service.saml().begin_unsolicited(&path.slug, &path.client_id, relay_state).await?,
+        &saml.begin_unsolicited(&path.slug, &path.client_id, relay_state).await?,
     )?)
 }
 
@@ -142,6 +142,7 @@ fn come_back(visit: &PageRequest, tenant: &Slug, ticket: &SsoTicket) -> Result<R
 
 async fn go_on(
     State(login_service): State<LoginService>,
+    State(saml): State<SamlService>,
     Extracted(requester): Extracted<Requester>,
     mut visit: PageRequest,
     Path(path): Path<SamlPath>,
@@ -152,8 +153,7 @@ async fn go_on(
         Some(token) => login_service.sessions().browser_user(token, requester.ip).await?,
         None => None,
     };
-    let outcome = login_service
-        .saml()
+    let outcome = saml
         .continue_sso(
             &requester,
             &path.slug,
@@ -183,14 +183,13 @@ async fn go_on(
 }
 
 async fn logout(
-    State(login_service): State<LoginService>,
+    State(saml): State<SamlService>,
     Extracted(requester): Extracted<Requester>,
     visit: PageRequest,
     Path(path): Path<SamlPath>,
     Extracted(message): Extracted<SamlMessage>,
 ) -> ApiResult<Response> {
-    let (next, tenant) =
-        (login_service.saml().receive_logout(&requester, &path.slug, &message).await?, visit.find_tenant()?);
+    let (next, tenant) = (saml.receive_logout(&requester, &path.slug, &message).await?, visit.find_tenant()?);
     let language = visit.language;
     Ok(match next {
         // A page for each stop, because browsers follow only twenty redirects in a row.
@@ -204,25 +203,25 @@ async fn logout(
 }
 
 async fn post_request(
-    State(login_service): State<LoginService>,
+    State(saml): State<SamlService>,
     visit: PageRequest,
     Path((tenant, name)): Path<(Slug, String)>,
     RawQuery(query): RawQuery,
 ) -> ApiResult<Response> {
     let params = oauth2::parse_query(query.as_deref())?;
     let sealed = params.get("request").unwrap_or_default();
-    let (url, request) = login_service.saml().request_form(&tenant, &name, sealed).await?;
+    let (url, request) = saml.request_form(&tenant, &name, sealed).await?;
     Ok(post_form(&url, &[(REQUEST, request)], visit.language)?)
 }
 
 async fn consume(
-    State(login_service): State<LoginService>,
+    State(saml): State<SamlService>,
     visit: PageRequest,
     Path(path): Path<SamlPath>,
     Extracted(message): Extracted<SamlMessage>,
 ) -> ApiResult<Response> {
     let (tenant, name) = (&path.slug, path.provider.unwrap_or_default());
-    Ok(match login_service.saml().receive(tenant, &name, &message).await? {
+    Ok(match saml.receive(tenant, &name, &message).await? {
         SamlReturn::Unsolicited => {
             redirect(&format!("portal{}", relay_query(message.relay_state.as_deref())))
         }

@@ -12,7 +12,7 @@ use hellojohn_connectors::saml::binding::RELAY_STATE;
 use hellojohn_control::Slug;
 use hellojohn_crypto::secret::SecretString;
 use hellojohn_domain::login::return_to::ReturnTo;
-use hellojohn_service::login::LoginService;
+use hellojohn_service::saml::SamlService;
 use url::form_urlencoded::{Serializer, byte_serialize};
 
 use super::frame::page_request::PageRequest;
@@ -33,13 +33,13 @@ pub(super) fn relay_query(state: Option<&str>) -> String {
 }
 
 pub(super) async fn begin_login(
-    State(login_service): State<LoginService>,
+    State(saml): State<SamlService>,
     visit: PageRequest,
     Path((tenant, name)): Path<(Slug, String)>,
     RawQuery(query): RawQuery,
 ) -> ApiResult<Response> {
     let params = oauth2::parse_query(query.as_deref())?;
-    let (client_id, _) = login_service.saml().portal_target(&tenant, &name, None)?;
+    let (client_id, _) = saml.portal_target(&tenant, &name, None)?;
     let back = format!("/t/{tenant}/saml/providers/{name}/open{}", relay_query(params.get(RELAY_STATE)));
     let (back, cookie) = (back.parse::<ReturnTo>().ok(), visit.rules.own_name(COOKIE));
     if cookies::value_of(&visit.headers, &cookie).is_some() {
@@ -63,12 +63,12 @@ pub(super) async fn begin_login(
 
 /// A login can return only to a path of this server.
 pub(super) async fn open_application(
-    State(login_service): State<LoginService>,
+    State(saml): State<SamlService>,
     visit: PageRequest,
     Path((tenant, name)): Path<(Slug, String)>,
     RawQuery(query): RawQuery,
 ) -> ApiResult<Response> {
     let params = oauth2::parse_query(query.as_deref())?;
-    let (_, url) = login_service.saml().portal_target(&tenant, &name, params.get(RELAY_STATE))?;
+    let (_, url) = saml.portal_target(&tenant, &name, params.get(RELAY_STATE))?;
     Ok(redirect(&visit.link_to_application(url))?)
 }

@@ -200,12 +200,11 @@ impl SetupVisit<'_> {
 
     /// The URL that begins a test login at the provider.
     async fn test_url(&self, part: SetupPart) -> Result<SetupResult<String>> {
-        let (access, login_service, name) =
-            (&self.access, &self.state.login_service, self.access.name_of(part));
+        let (access, name) = (&self.access, self.access.name_of(part));
         if part == SetupPart::Oidc {
-            return login_service.start_test_login(&access.rights(), &access.tenant, &name).await;
+            return self.state.federation.start_test_login(&access.rights(), &access.tenant, &name).await;
         }
-        match login_service.saml().test_url(&access.tenant, &name).await {
+        match self.state.saml.test_url(&access.tenant, &name).await {
             Err(error) if error.code() == Code::ProviderFailed => {
                 Ok(Err(error.private_context().unwrap_or_default().to_owned()))
             }

@@ -9,18 +9,22 @@ use hellojohn_domain::runtime::clock::Clock;
 use hellojohn_domain::runtime::opaque_arc::OpaqueArc;
 use hellojohn_domain::runtime::rng::Rng;
 use hellojohn_service::console::explain::ExplainService;
-use hellojohn_service::console::{ConsoleService, NodeHistory};
+use hellojohn_service::console::{ConsoleService, DomainCheck, NodeHistory};
 use hellojohn_service::control_plane::ControlPlaneService;
 use hellojohn_service::delivery::MailSamples;
 use hellojohn_service::events::webhooks::WebhookService;
 use hellojohn_service::events::{EventFeed, ListenerHub};
+use hellojohn_service::federation::FederationService;
 use hellojohn_service::login::LoginService;
 use hellojohn_service::oauth::OAuthService;
 use hellojohn_service::organizations::OrganizationService;
 use hellojohn_service::own_account::OwnAccountService;
 use hellojohn_service::pictures::PictureService;
 use hellojohn_service::provisioning::ProvisioningService;
+use hellojohn_service::registration::RegistrationService;
+use hellojohn_service::request::form_answers::RepeatedForms;
 use hellojohn_service::roles::RoleService;
+use hellojohn_service::saml::SamlService;
 use hellojohn_service::sources::scim::ScimService;
 use hellojohn_service::user_store::UserStores;
 use hellojohn_service::users::UserService;
@@ -40,8 +44,18 @@ pub struct AppState(OpaqueArc<AppParts>);
 pub struct AppParts {
     /// Tenants, clients, scopes and keys.
     pub control_plane: ControlPlaneService,
-    /// Registration, login, refresh, logout.
+    /// Login, refresh, logout.
     pub login_service: LoginService,
+    /// SAML as service provider and as identity provider.
+    pub saml: SamlService,
+    /// Logins at identity providers.
+    pub federation: FederationService,
+    /// Registration, invitations and mailed links.
+    pub registration: RegistrationService,
+    /// Lets a form that is sent twice do its work once.
+    pub repeated_forms: RepeatedForms,
+    /// Tests the domains of tenants.
+    pub domain_check: DomainCheck,
     /// What users do with their own account.
     pub own_account: OwnAccountService,
     /// Administration of users' accounts.
@@ -117,6 +131,9 @@ macro_rules! part {
 part!(
     control_plane: ControlPlaneService,
     login_service: LoginService,
+    saml: SamlService,
+    federation: FederationService,
+    registration: RegistrationService,
     own_account: OwnAccountService,
     users: UserService,
     organizations: OrganizationService,

@@ -1,8 +1,11 @@
-//! Sessions of the console.
+//! What only the console needs: its sessions, setup links, explanations of tokens and request ids, the test of a domain, and a
+//! node's recent refusals and figures of the last hour.
 //!
 //! A user logs in at their tenant's issuer, which hands the browser session over by a code. The console keeps it in a sealed
 //! cookie of its own. Every request looks the session and the user's rights up again, so both end at once. The console
 //! works through the administrators' API, with a token for each call.
+//!
+//! May use every other folder, and no folder may use it. Must never keep a user's rights from one request to the next.
 
 pub mod api_authorizer;
 mod domain_check;
@@ -17,6 +20,7 @@ use std::net::IpAddr;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
+pub use domain_check::DomainCheck;
 use hellojohn_control::{Slug, Timestamp};
 use hellojohn_crypto::pkce::CodeChallenge;
 use hellojohn_crypto::secret::SecretString;

@@ -1,7 +1,7 @@
 //! Finds or creates the account for an identity of a provider.
 //!
 //! A linked account is found by its link; later changes of the email address do not matter. Without a link, an address that the
-//! provider has confirmed can take the account that has it (`account_linker`). An unconfirmed address links nothing: it can make a
+//! provider has confirmed can take the account that has it (`sources::linker`). An unconfirmed address links nothing: it can make a
 //! new account, and a mailed code confirms it.
 
 use std::collections::BTreeSet;
@@ -16,6 +16,7 @@ use hellojohn_domain::runtime::rng;
 use hellojohn_store::UnitOfWork;
 use hellojohn_store::pg::sources::identities::{NewIdentity, ProviderLink, ProviderProfile};
 
+use super::FederationService;
 use super::profile::{describe, follow_names, profile_of};
 use crate::access::{AccessPolicy, check_status};
 use crate::accounts::attributes::exclude_provisioned;
@@ -23,7 +24,6 @@ use crate::accounts::creation::{AccountOrigin, create_account};
 use crate::accounts::default_groups::is_in_registration_domains;
 use crate::audit::{AccountAction, AccountEvent};
 use crate::delivery::mail::Recipient;
-use crate::login::LoginService;
 use crate::organizations::BoundSource;
 use crate::request::limits::LimitedAction;
 use crate::sources::linker::{EmailClaim, find_provider_link};
@@ -165,7 +165,7 @@ pub(super) struct LinkedAccount {
     pub(super) action: Option<AccountAction>,
 }
 
-impl LoginService {
+impl FederationService {
     /// Finds or creates the account, and checks its status.
     ///
     /// # Errors
@@ -248,7 +248,9 @@ impl LoginService {
         let refuse = |why| arrival.refuse(Code::ProviderEmailUnverified, why);
         let (email, doubt) = match &arrival.identity.address {
             ProviderAddress::Confirmed(email) => (email, None),
-            ProviderAddress::Unconfirmed(email, why) if self.all_nodes_know_codes() => (email, Some(*why)),
+            ProviderAddress::Unconfirmed(email, why) if self.0.login.all_nodes_know_codes() => {
+                (email, Some(*why))
+            }
             ProviderAddress::Unconfirmed(_, why) => return Err(refuse(why)),
             ProviderAddress::Missing => {
                 return Err(refuse("the provider tells no address; check scopes and userinfoEndpoint"));

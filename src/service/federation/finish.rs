@@ -17,12 +17,12 @@ use hellojohn_domain::login::return_to::ReturnTo;
 use hellojohn_store::UnitOfWork;
 use sha2::{Digest as _, Sha256};
 
+use super::FederationService;
 use super::account::{LinkedAccount, ProviderLogin};
 use super::start::{ProviderRedirect, SocialStart, SocialTarget, provider_failed, requested_freshness};
 use super::state::SocialState;
 use super::trusted_mfa::ProviderFactors;
 use crate::audit::{AccountAction, AccountEvent, AuditedResult, Requester};
-use crate::login::LoginService;
 use crate::login::sequence::{LoginOutcome, VerifiedLogin};
 use crate::request::limits::LimitedAction;
 use crate::request::login_target::{BrowserTarget, LoginTarget};
@@ -97,7 +97,7 @@ struct ReturnedLogin<'a> {
     first: FirstFactor,
 }
 
-impl LoginService {
+impl FederationService {
     /// Finishes a login at a provider.
     ///
     /// # Errors
@@ -132,7 +132,7 @@ impl LoginService {
         if let (Err(_), Some(identity)) = (&judged, &identified) {
             event.actor = Box::pin(self.find_identified_user(&carried.tenant, identity)).await;
         }
-        let reached = self.audit_result(&event, judged).await;
+        let reached = self.0.login.audit_result(&event, judged).await;
         let outcome = match &reached {
             Ok(SocialOutcome::AskAgain(_)) => "asked_again",
             Ok(_) => "ok",
@@ -215,8 +215,8 @@ impl LoginService {
             choose_account: case.carried.choose_account,
             link_to: case.carried.link_to,
         };
-        let place = (case.entry.as_ref(), case.client.as_deref());
-        Ok(SocialOutcome::AskAgain(self.redirect_to_provider(&start, place, provider, true).await?))
+        let (entry, client) = (case.entry.as_ref(), case.client.as_deref());
+        Ok(SocialOutcome::AskAgain(self.redirect_to_provider(&start, entry, client, provider, true).await?))
     }
 
     /// Repeats the checks of the start.
@@ -257,7 +257,7 @@ impl LoginService {
     ) -> Result<ProviderIdentity> {
         if provider.settings.kind == SocialKind::Saml {
             let state = case.back.state.as_ref().map(SecretString::expose).unwrap_or_default();
-            return self.saml().identity(&case.entry.tenant.slug, provider, state, code);
+            return self.0.saml.identity(&case.entry.tenant.slug, provider, state, code);
         }
         let verifier = SecretString::from(case.carried.verifier.as_str());
         let iss = case.back.iss.as_deref();
@@ -288,13 +288,13 @@ impl LoginService {
         arrival.store_attributes(&mut work, &mut user, self.0.clock.now()).await?;
         let mut roles = arrival.identity.roles.as_deref().unwrap_or_default();
         if let Some(source) = arrival.bound_source() {
-            Box::pin(self.admit_member(&mut work, case.requester, source, user.id, roles)).await?;
+            Box::pin(self.0.login.admit_member(&mut work, case.requester, source, user.id, roles)).await?;
             // They are the organization's, and never the tenant's.
             roles = &[];
         }
         work.roles().map(user.id, &SourceKind::Provider.qualify(id), roles, self.0.clock.now()).await?;
         if let Some(subject) = &arrival.identity.saml_session {
-            self.saml().note_login(&mut work, user.id, name, subject).await?;
+            self.0.saml.note_login(&mut work, user.id, name, subject).await?;
         }
         self.start_provider_session(case, arrival, work, &user, action).await
     }
@@ -305,11 +305,11 @@ impl LoginService {
         arrival: &ProviderLogin<'_>,
         mut work: UnitOfWork,
         user: &User,
-        told: Option<AccountAction>,
+        action: Option<AccountAction>,
     ) -> AuditedResult<SocialOutcome> {
         let ReturnedLogin { requester, back, carried, entry, client, first } = case;
         let ProviderLogin { event, identity, .. } = *arrival;
-        let told = told.map(|action| AccountEvent {
+        let preceding = action.map(|action| AccountEvent {
             requester,
             action,
             actor: Some(user.id),
@@ -334,10 +334,10 @@ impl LoginService {
                     first,
                     first_factor_at: identity.auth_time,
                     second,
-                    preceding: told,
+                    preceding,
                     event: AccountEvent { actor: Some(user.id), ..*event },
                 };
-                Ok(SocialOutcome::Browser(self.complete_login(work, login).await?))
+                Ok(SocialOutcome::Browser(self.0.login.complete_login(work, login).await?))
             }
             (SocialTarget::Application { challenge, .. }, Some(client)) => {
                 let bound_to = match (challenge, &back.cookie) {
@@ -345,8 +345,8 @@ impl LoginService {
                     (None, Some(cookie)) => Sha256::digest(cookie.expose().as_bytes()).into(),
                     (None, None) => return Err(Code::InvalidLoginState.into()),
                 };
-                let shown = (first, identity);
-                let code = self.store_login_code(work, entry, client, user, shown, bound_to, told.as_slice());
+                let code =
+                    self.store_login_code(work, arrival, client, user, first, bound_to, preceding.as_slice());
                 Ok(SocialOutcome::Application(code.await?))
             }
             (SocialTarget::Application { .. }, None) => Err(Code::ClientNotFound.into()),

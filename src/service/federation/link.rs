@@ -4,14 +4,14 @@ use hellojohn_crypto::cookie_tokens::CookieTokens;
 use hellojohn_domain::accounts::user::UserId;
 use hellojohn_domain::delivery::mail::MailKind;
 
+use super::FederationService;
 use super::account::ProviderLogin;
 use crate::audit::{AccountAction, AccountEvent};
 use crate::delivery::mail::Recipient;
-use crate::login::LoginService;
 use crate::sources::linker::find_provider_link;
 use crate::{Code, Result};
 
-impl LoginService {
+impl FederationService {
     /// # Errors
     /// `invalid_login_state` unless that user is still logged in at this browser; `email_taken` if the identity has another
     /// account.

@@ -3,9 +3,8 @@
 //! The login is stored as a pending login, so everything that ends those of an account ends it, too. The code works once, and only
 //! for the application or browser that started the login: it must show the PKCE verifier, or the cookie.
 
-use hellojohn_connectors::providers::ProviderIdentity;
 use hellojohn_control::documents::Client;
-use hellojohn_control::{ClientId, Slug, TenantEntry};
+use hellojohn_control::{ClientId, Slug};
 use hellojohn_crypto::opaque_token::{OpaqueToken, TokenKind};
 use hellojohn_crypto::pkce::CodeChallenge;
 use hellojohn_crypto::secret::SecretString;
@@ -19,9 +18,10 @@ use hellojohn_store::UnitOfWork;
 use sha2::{Digest as _, Sha256};
 use subtle::ConstantTimeEq as _;
 
+use super::FederationService;
+use super::account::ProviderLogin;
 use super::trusted_mfa::ProviderFactors;
 use crate::audit::{AccountEvent, AuditedError, AuditedResult, Requester};
-use crate::login::LoginService;
 use crate::login::pending_login::fingerprint;
 use crate::login::sequence::{LoginOutcome, VerifiedLogin};
 use crate::request::limits::LimitedAction;
@@ -47,19 +47,20 @@ pub struct LoginCodeRequest {
     pub device: Option<SecretString>,
 }
 
-impl LoginService {
+impl FederationService {
     /// Stores a login until it is redeemed. Returns its code.
     #[expect(clippy::too_many_arguments, reason = "each is one column of the row")]
     pub(super) async fn store_login_code(
         &self,
         mut work: UnitOfWork,
-        entry: &TenantEntry,
+        arrival: &ProviderLogin<'_>,
         client: &Client,
         user: &User,
-        (first, identity): (&FirstFactor, &ProviderIdentity),
+        first: &FirstFactor,
         bound_to: [u8; 32],
         events: &[AccountEvent<'_>],
     ) -> Result<SecretString> {
+        let ProviderLogin { entry, identity, .. } = *arrival;
         let token = OpaqueToken::generate_of(TokenKind::Login, self.0.rng.as_ref(), &entry.tenant.slug);
         let login = PendingLogin {
             user_id: user.id,
@@ -109,7 +110,7 @@ impl LoginService {
         let client_id = client_id.as_ref().map(ClientId::as_str);
         let event = AccountEvent::of_login(requester, token.tenant(), Some(login.user_id), client_id);
         let judged = Box::pin(self.complete_login_by_code(work, &event, &hash, &login, shown)).await;
-        self.audit_result(&event, judged).await
+        self.0.login.audit_result(&event, judged).await
     }
 
     async fn complete_login_by_code(
@@ -127,7 +128,7 @@ impl LoginService {
             work.commit().await?;
             return Err(AuditedError::new(Code::InvalidLoginCode, "not_who_began"));
         }
-        let admitted = self.recheck_pending_login(&mut work, hash, login, event.tenant).await;
+        let admitted = self.0.login.recheck_pending_login(&mut work, hash, login, event.tenant).await;
         let (mut target, user) = admitted.map_err(|refusal| match refusal.error.code() {
             Code::InvalidMfaToken => AuditedError::new(Code::InvalidLoginCode, refusal.why),
             _ => refusal,
@@ -156,7 +157,7 @@ impl LoginService {
             preceding: None,
             event: *event,
         };
-        self.complete_login(work, login).await
+        self.0.login.complete_login(work, login).await
     }
 }
 

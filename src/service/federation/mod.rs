@@ -1,21 +1,82 @@
-//! Log in with an account at an identity provider.
+//! Logins with an account at an identity provider, and the tests of a provider's settings.
 //!
 //! `start` redirects the user to the provider. `finish` takes the authorization response, and `account` finds the linked
 //! account. A browser gets its session at once. An application with its own login page gets a code and redeems it (`login_code`).
-//! Between two requests the state is in the database or in the `state` parameter, so any node can continue. Must never hold a
-//! database connection while it calls a provider, and never link an account by an address that one side has not verified.
+//! Between two requests the state is in the database or in the `state` parameter, so any node can continue.
+//!
+//! May use `saml`, `login`, `sources` and `accounts`. Must never hold a database connection while it calls a provider, and
+//! never link an account by an email address that one side has not verified.
 
-pub(crate) mod account;
-pub(crate) mod finish;
+mod account;
+mod finish;
 mod link;
-pub(super) mod login_code;
+mod login_code;
 mod profile;
-pub(crate) mod providers;
-pub(crate) mod start;
+mod providers;
+mod start;
 mod state;
 mod test_login;
 mod trusted_mfa;
 
+use std::sync::Arc;
+
+use hellojohn_cluster::ControlPlane;
+use hellojohn_domain::runtime::clock::Clock;
+use hellojohn_domain::runtime::opaque_arc::OpaqueArc;
+use hellojohn_domain::runtime::rng::Rng;
+
 pub use self::finish::{SocialLogin, SocialOutcome, SocialReturn};
 pub use self::login_code::LoginCodeRequest;
 pub use self::start::{ProviderRedirect, SocialStart, SocialTarget};
+use crate::access::AccessPolicy;
+use crate::accounts::AccountChanges;
+use crate::delivery::MailWriter;
+use crate::login::LoginService;
+use crate::request::limits::RateLimiter;
+use crate::saml::SamlService;
+use crate::sessions::Sessions;
+use crate::sources::linker::AccountLinker;
+use crate::sources::providers::SocialLogins;
+use crate::user_store::UserStores;
+
+/// The parts of a [`FederationService`].
+#[derive(Debug)]
+pub struct FederationParts {
+    /// Has the steps that all logins share.
+    pub login: LoginService,
+    /// Speaks to SAML providers.
+    pub saml: SamlService,
+    /// Changes email addresses, passwords and factors.
+    pub accounts: AccountChanges,
+    /// Tenants and clients.
+    pub plane: ControlPlane,
+    /// The user databases.
+    pub stores: UserStores,
+    /// The sessions of users.
+    pub sessions: Sessions,
+    /// Links accounts, and cleans those that a stranger has registered.
+    pub linker: AccountLinker,
+    /// Writes mails.
+    pub mails: MailWriter,
+    /// Identity providers.
+    pub social: Arc<SocialLogins>,
+    /// Decides who gets in.
+    pub access: AccessPolicy,
+    /// Rate limits.
+    pub limits: RateLimiter,
+    /// The clock.
+    pub clock: Arc<dyn Clock>,
+    /// Randomness.
+    pub rng: Arc<dyn Rng>,
+}
+
+/// Logins at identity providers. Cheap to clone.
+#[derive(Debug, Clone)]
+pub struct FederationService(OpaqueArc<FederationParts>);
+
+impl FederationService {
+    /// A service made of `parts`.
+    pub fn new(parts: FederationParts) -> Self {
+        Self(OpaqueArc::new(parts))
+    }
+}

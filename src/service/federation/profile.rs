@@ -11,11 +11,11 @@ use hellojohn_domain::accounts::user::User;
 use hellojohn_store::UnitOfWork;
 use hellojohn_store::pg::sources::identities::ProviderProfile;
 
+use super::FederationService;
 use super::account::ProviderLogin;
 use crate::Result;
 use crate::accounts::EmailChanger;
 use crate::accounts::fields::FieldErrors;
-use crate::login::LoginService;
 
 /// The valid values of what the provider says.
 pub(super) fn profile_of(identity: &ProviderIdentity) -> ProviderProfile {
@@ -46,7 +46,7 @@ fn valid(read: impl FnOnce(&mut FieldErrors) -> Option<String>) -> Option<String
     value.filter(|_| findings.into_errors().is_empty())
 }
 
-impl LoginService {
+impl FederationService {
     /// Updates the locked account of a link that exists.
     pub(super) async fn follow_provider(
         &self,
@@ -54,20 +54,20 @@ impl LoginService {
         arrival: &ProviderLogin<'_>,
         user: &mut User,
     ) -> Result<()> {
-        let (identity, told) = (arrival.identity, profile_of(arrival.identity));
+        let (identity, received) = (arrival.identity, profile_of(arrival.identity));
         if !arrival.provider.settings.sync_profile {
             return Ok(());
         }
         let known = work.identities().last_profile(&identity.issuer, &identity.subject).await?;
         let (before, mut last) = (user.clone(), known.clone().unwrap_or_default());
-        follow_names(user, &mut last, &told);
+        follow_names(user, &mut last, &received);
         let had_the_address = last.email.as_deref() == Some(user.email.key());
         let confirmed = identity.address.confirmed().filter(|_| arrival.provider.settings.link_by_email);
         match confirmed.and_then(|email| Email::parse(email).ok()) {
             Some(email) if email.key() == user.email.key() => {
                 // An administrator may have vouched for the domain since.
                 user.email_verified |= had_the_address;
-                last.email = told.email;
+                last.email = received.email;
             }
             // Another email address does not prove the one that allowed the registration.
             Some(_) if user.is_registration_unconfirmed() => {}
@@ -84,7 +84,7 @@ impl LoginService {
                     let (tenant, name) = (&arrival.entry.tenant, arrival.provider.name.as_str());
                     let by = EmailChanger::Source(SourceKind::Provider, name);
                     match Box::pin(self.0.accounts.change_email(work, tenant, user, email, true, by)).await? {
-                        Ok(()) => last.email = told.email,
+                        Ok(()) => last.email = received.email,
                         Err(reason) => {
                             tracing::warn!(provider = name, user = %user.id, %reason, "an account keeps its email address");
                         }
@@ -107,17 +107,17 @@ impl LoginService {
 }
 
 /// What the provider leaves out stays: Apple tells the name once.
-pub(super) fn follow_names(user: &mut User, last: &mut ProviderProfile, told: &ProviderProfile) {
-    for (here, last, told) in [
-        (&mut user.given_name, &mut last.given_name, &told.given_name),
-        (&mut user.family_name, &mut last.family_name, &told.family_name),
-        (&mut user.picture, &mut last.picture, &told.picture),
+pub(super) fn follow_names(user: &mut User, last: &mut ProviderProfile, received: &ProviderProfile) {
+    for (here, last, received) in [
+        (&mut user.given_name, &mut last.given_name, &received.given_name),
+        (&mut user.family_name, &mut last.family_name, &received.family_name),
+        (&mut user.picture, &mut last.picture, &received.picture),
     ] {
-        if told.is_some() {
+        if received.is_some() {
             if here == last {
-                here.clone_from(told);
+                here.clone_from(received);
             }
-            last.clone_from(told);
+            last.clone_from(received);
         }
     }
 }

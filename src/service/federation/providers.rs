@@ -7,11 +7,11 @@ use hellojohn_control::{Slug, TenantEntry};
 use hellojohn_crypto::pkce::new_verifier;
 use url::Url;
 
+use super::FederationService;
 use crate::audit::{AdminAction, AdminEvent, Administrator};
-use crate::login::LoginService;
 use crate::{AdminRights, AdminTask, Code, Error, Result};
 
-impl LoginService {
+impl FederationService {
     /// Tests the stored settings of an enabled provider. The inner error says what failed.
     ///
     /// # Errors
@@ -26,7 +26,7 @@ impl LoginService {
         let entry = rights.tenant(&self.0.plane.view(), tenant)?.clone();
         let provider = self.0.social.provider(&entry, name)?;
         if provider.settings.kind == SocialKind::Saml {
-            return self.saml().probe(&entry, name).await;
+            return self.0.saml.probe(&entry, name).await;
         }
         let tested = self.0.social.client.probe(&provider, &new_verifier(self.0.rng.as_ref())).await;
         Ok(tested.map_err(|error| error.to_string()))

@@ -14,9 +14,9 @@ use hellojohn_domain::oauth::consent::is_privileged_scope;
 use hellojohn_domain::runtime::rng;
 use serde::{Deserialize, Serialize};
 
+use super::FederationService;
 use super::state::SocialState;
 use crate::access::{login_rules_of, longest_login_age};
-use crate::login::LoginService;
 use crate::request::login_target::check_redirect_uri;
 use crate::{Code, Error, Result};
 
@@ -91,7 +91,7 @@ pub(super) struct Freshness {
     pub(super) max_age: Option<u64>,
 }
 
-impl LoginService {
+impl FederationService {
     /// Creates the redirect to the provider, and the cookie that binds the login to the browser.
     ///
     /// # Errors
@@ -118,7 +118,7 @@ impl LoginService {
             }
         }
         let provider = self.0.social.provider(entry, &start.provider)?;
-        self.redirect_to_provider(start, (entry, client), &provider, false).await
+        self.redirect_to_provider(start, entry, client, &provider, false).await
     }
 
     /// `is_repeated`: the provider refused `max_age` or ignored it. It is left out, and a new login stands in for one
@@ -126,7 +126,8 @@ impl LoginService {
     pub(super) async fn redirect_to_provider(
         &self,
         start: &SocialStart,
-        (entry, client): (&TenantEntry, Option<&Client>),
+        entry: &TenantEntry,
+        client: Option<&Client>,
         provider: &Provider,
         is_repeated: bool,
     ) -> Result<ProviderRedirect> {
@@ -145,11 +146,11 @@ impl LoginService {
             choose_account: start.choose_account,
             link_to: start.link_to,
         };
-        let state = self.close_state((&entry.tenant, provider), (&cookie, start.ip), &carried).await?;
+        let state = self.close_state(&entry.tenant, provider, &cookie, start.ip, &carried).await?;
         let Freshness { new_login, max_age } = requested_freshness(&start.aim, entry, client);
         if provider.settings.kind == SocialKind::Saml {
             let location =
-                self.saml().login_url(entry, &provider.name, &state, new_login || max_age.is_some()).await?;
+                self.0.saml.login_url(entry, &provider.name, &state, new_login || max_age.is_some()).await?;
             return Ok(ProviderRedirect { location, cookie });
         }
         let sent_max_age = (!is_repeated).then(|| max_age.unwrap_or(YEAR).to_string());

@@ -16,9 +16,9 @@ use hellojohn_domain::accounts::user::UserId;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
+use super::FederationService;
 use super::finish::SocialReturn;
 use super::start::SocialTarget;
-use crate::login::LoginService;
 use crate::{Code, Error, Result};
 
 /// Longer than a login may take, so that somebody who is late is led back to the login page.
@@ -45,12 +45,14 @@ pub(super) struct SocialState {
     pub(super) link_to: Option<UserId>,
 }
 
-impl LoginService {
+impl FederationService {
     /// The `state` parameter for this login.
     pub(super) async fn close_state(
         &self,
-        (tenant, provider): (&Tenant, &Provider),
-        (cookie, ip): (&SecretString, IpAddr),
+        tenant: &Tenant,
+        provider: &Provider,
+        cookie: &SecretString,
+        ip: IpAddr,
         carried: &SocialState,
     ) -> Result<String> {
         let content = serde_json::to_vec(carried).map_err(Error::internal)?;

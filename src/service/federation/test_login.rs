@@ -9,8 +9,8 @@ use hellojohn_crypto::pkce::new_verifier;
 use hellojohn_crypto::secret::SecretString;
 use serde::{Deserialize, Serialize};
 
+use super::FederationService;
 use super::finish::{ANSWER, SocialReturn};
-use crate::login::LoginService;
 use crate::sources::mapped_attributes::describe_attributes;
 use crate::{AdminRights, AdminTask, Code, Error, Result};
 
@@ -34,7 +34,7 @@ impl SocialReturn {
     }
 }
 
-impl LoginService {
+impl FederationService {
     /// The URL at the provider that begins a test login. The inner error says what failed.
     ///
     /// # Errors

@@ -1,7 +1,21 @@
-//! Logins: how users get a session. `sequence` has the steps that every login goes through.
+//! Logins: how users get a session, with a password, a directory, a passkey or a code by mail. `sequence` has the steps that
+//! every login goes through, also those of `federation` and `registration`.
 //!
-//! Must never depend on Raft, hold a database connection while a password is hashed, or answer wrong credentials with more than
-//! `invalid_credentials`.
+//! A login with a password takes these steps:
+//! 1. It reads the tenant and the client from the control plane's state in memory. `AccessPolicy` checks that they allow passwords.
+//! 2. It counts the attempt in the rate limit. The count is taken back unless the password is wrong.
+//! 3. It looks up the account and compares one hash. It also does so for an unknown email address, so that the response time
+//!    reveals nothing.
+//! 4. It locks the account's row and calls `complete_login`, which asks for the access decision.
+//! 5. It can need a second factor (`mfa_required`), a demanded new password (`password_change_required`) and the tenant's terms
+//!    (`terms_required`), in this order. Each response has a token for its step, and any node accepts that token.
+//! 6. `tokens` signs with the tenant's active key. The session, the hash of the refresh token and the audit event are committed
+//!    together.
+//!
+//! A login defers its writes, and sends them in one statement with the audit event. Earlier statements do not see them.
+//!
+//! May use `access`, `factors`, `accounts`, `sessions`, `organizations` and `sources`. Must never depend on Raft, hold a database
+//! connection while a password is hashed, or answer wrong credentials with more than `invalid_credentials`.
 
 mod audited;
 mod browser_login;
@@ -26,7 +40,6 @@ use std::time::Duration;
 
 pub use browser_login::{BrowserEntry, BrowserLogin};
 use hellojohn_cluster::{ControlPlane, Sealing};
-use hellojohn_connectors::outbound::OutboundClient;
 use hellojohn_connectors::providers::directory::DirectoryClient;
 use hellojohn_control::{ClientId, Slug};
 use hellojohn_crypto::hash_pool::{HashPool, HashPoolError};
@@ -37,7 +50,6 @@ use hellojohn_domain::oauth::consent::ConsentPolicy;
 use hellojohn_domain::runtime::clock::Clock;
 use hellojohn_domain::runtime::opaque_arc::OpaqueArc;
 use hellojohn_domain::runtime::rng::Rng;
-pub use hellojohn_store::pg::accounts::mail_tokens::ResetToken;
 pub use methods::LoginMethod;
 pub use password::Credentials;
 pub use password::demanded::NewPasswordAnswer;
@@ -87,7 +99,6 @@ pub struct LoginParts {
     pub passkeys: PasskeyCeremonies,
     /// Writes mails.
     pub mails: MailWriter,
-
     /// Reads access tokens.
     pub authenticator: Authenticator,
     /// Identity providers.
@@ -98,8 +109,6 @@ pub struct LoginParts {
     pub directories: DirectoryClient,
     /// Opens the secrets of tenants.
     pub sealing: Sealing,
-    /// Fetches the metadata of others.
-    pub outbound: OutboundClient,
     /// Rate limits.
     pub limits: RateLimiter,
     /// The settings.
@@ -112,7 +121,7 @@ pub struct LoginParts {
 
 /// The use cases of logins. Cheap to clone.
 #[derive(Debug, Clone)]
-pub struct LoginService(pub(crate) OpaqueArc<LoginParts>);
+pub struct LoginService(OpaqueArc<LoginParts>);
 
 impl LoginService {
     /// The use cases over `parts`.

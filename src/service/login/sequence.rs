@@ -1,9 +1,9 @@
 //! The sequence of every login: first factor, account state, second factor, a demanded new password, terms, session.
 //!
-//! The ways to log in differ in the first factor, and each is a module: `password`, `passkey`, `mail_code`, `directory`,
-//! `federation`, `reset_password`, `invitation` and `register`. Each verifies its factor, locks the account, and calls
+//! The login methods differ in the first factor. They are `password`, `passkey`, `mail_code` and `directory` here, and those of
+//! the folders `federation` and `registration`. Each verifies its factor, locks the account, and calls
 //! [`LoginService::complete_login`]. If the second factor is missing, the login is stored as a pending login, and
-//! `pending_login` calls the same function when the second factor arrives. `demanded_password` does so with the new password,
+//! `pending_login` calls the same function when the second factor arrives. `password::demanded` does so with the new password,
 //! and `terms` with the acceptance.
 
 use std::net::IpAddr;

@@ -106,7 +106,7 @@ impl OAuthService {
                 && (asked.is_navigation || !sessions.is_empty())
             {
                 self.0.stores.until_clients_know(&tenant, sid).await;
-                back = self.0.login_service.saml().after_logout(&tenant, user_id, sid, back).await?;
+                back = self.0.saml.after_logout(&tenant, user_id, sid, back).await?;
             }
             if ended
                 && let Some(page) = &hosted

@@ -1,7 +1,14 @@
 //! OAuth 2.1 and OpenID Connect for clients: authorize, token, introspect, revoke, userinfo, logout.
 //!
-//! Decides what a client may ask for and which error it gets (RFC 6749 §4.1.2.1, §5.2). Answers only to registered
-//! redirect URIs. Grants without a user do not use the user database.
+//! Decides what a client may ask for and which error it gets (RFC 6749 §4.1.2.1, §5.2). Grants without a user do not
+//! use the user database. `forward_auth` takes the checks of proxies.
+//!
+//! An authorization with a session and a code exchange first try statements that they share with other requests
+//! (`authorize/batched_code.rs`, `grants/batched_exchange.rs`). A batched write skips locked rows, and checks that what was read
+//! is unchanged. A request that it skips goes on alone, and waits for the lock. A code exchange that takes locks defers its
+//! writes, as a login does.
+//!
+//! May use `saml`, `login`, `sessions`, `tokens` and `access`. Must never respond to a redirect URI that is not registered.
 
 mod agents;
 mod authorize;
@@ -62,6 +69,7 @@ use super::login::LoginService;
 use super::tokens::TokenIssuer;
 use super::user_store::UserStores;
 use crate::access::AccessPolicy;
+use crate::saml::SamlService;
 use crate::sessions::Sessions;
 use crate::tokens::authenticator::Authenticator;
 
@@ -99,6 +107,8 @@ pub struct OAuthParts {
     pub stores: UserStores,
     /// Knows login methods, and mails links.
     pub login_service: LoginService,
+    /// Continues a logout at SAML parties.
+    pub saml: SamlService,
     /// The sessions of users.
     pub sessions: Sessions,
     /// Decides who gets in.

@@ -1,4 +1,4 @@
-//! Make, list and withdraw invitations to an organization. `login/join_organization.rs` accepts them.
+//! Make, list and withdraw invitations to an organization. `registration/join_organization.rs` accepts them.
 
 use std::sync::Arc;
 

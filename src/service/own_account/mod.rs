@@ -1,4 +1,6 @@
 //! What users do with their own account: profile, password, second factors, sessions, connected applications, deletion.
+//!
+//! May use `federation`, `login`, `accounts`, `factors` and `sessions`. Must never change another user's account.
 
 mod api_keys;
 mod applications;
@@ -43,6 +45,7 @@ use crate::delivery::sent_codes::SentCodes;
 use crate::factors::SecondFactors;
 use crate::factors::passkey_ceremonies::PasskeyCeremonies;
 pub use crate::factors::totp::NewTotpSecret;
+use crate::federation::FederationService;
 use crate::login::LoginService;
 use crate::pictures::PictureService;
 use crate::request::limits::RateLimiter;
@@ -58,6 +61,8 @@ pub struct OwnAccountParts {
     pub accounts: AccountChanges,
     /// Checks passwords, and mails notices.
     pub login: LoginService,
+    /// Starts the login that links an identity provider.
+    pub federation: FederationService,
     /// Starts the session that follows a new password.
     pub sessions: Sessions,
     /// Adds and checks second factors.

@@ -91,7 +91,7 @@ impl OwnAccountService {
             choose_account: true,
             link_to: Some(user.id),
         };
-        self.0.login.start_social_login(&start).await
+        self.0.federation.start_social_login(&start).await
     }
 
     /// Ends the link with this issuer and subject, and all other sessions, which may have begun there. With `allowed` it

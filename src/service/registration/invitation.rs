@@ -14,6 +14,7 @@ use hellojohn_store::pg::accounts::mail_tokens::ResetToken;
 use hellojohn_texts::device;
 use serde_json::{Value, json};
 
+use super::RegistrationService;
 use super::mailed_token::MailedToken;
 use crate::access::linked_providers;
 use crate::accounts::{FactorChange, FactorChanger};
@@ -21,8 +22,8 @@ use crate::audit::{AccountAction, AccountEvent, AuditedError, AuditedResult, Req
 use crate::factors::passkey::{NewPasskey, PasskeyKind};
 use crate::factors::passkey_ceremonies::PasskeyProof;
 use crate::factors::{SecondFactor as _, has_own_factor};
+use crate::login::BrowserEntry;
 use crate::login::sequence::{LoginOutcome, SecondFactorInput, VerifiedLogin};
-use crate::login::{BrowserEntry, LoginService};
 use crate::request::limits::LimitedAction;
 use crate::request::login_target::LoginTarget;
 use crate::{Code, Result};
@@ -35,7 +36,7 @@ pub struct InvitationOffer {
     pub passkey_options: Option<Value>,
 }
 
-impl LoginService {
+impl RegistrationService {
     /// Whether a link leads to the page of an invitation, and not to that of a password reset.
     pub fn is_invitation(&self, tenant: &Slug, token: &ResetToken) -> bool {
         let view = self.0.plane.view();
@@ -91,7 +92,7 @@ impl LoginService {
     ) -> Result<Vec<FirstFactor>> {
         let (tenant, linked) = (&entry.tenant, linked_providers(work, user.id).await?);
         let names: Vec<String> = linked.iter().map(|id| source_name(id).to_owned()).collect();
-        let mut offers = self.login_methods_for(entry, client, Some(user.email.as_str()), &names);
+        let mut offers = self.0.login.login_methods_for(entry, client, Some(user.email.as_str()), &names);
         let can_be_linked =
             !user.email.is_placeholder() && !self.0.access.is_administrator(work, user).await?;
         offers.retain(|offer| {
@@ -147,13 +148,13 @@ impl LoginService {
         let login = Box::pin(async {
             let presented = self.parse_mailed_token(token)?;
             let place = &BrowserEntry { tenant: presented.entry.tenant.slug.clone(), ..place.clone() };
-            let target = self.target_of_entry(place, &FirstFactor::Passkey)?;
+            let target = self.0.login.target_of_entry(place, &FirstFactor::Passkey)?;
             let found = self.find_reset_token(&presented).await?;
             let event =
                 AccountEvent::of_login(requester, &place.tenant, Some(found.user), target.client_id());
             let reached =
                 Box::pin(self.add_invited_passkey(&event, &target, &presented, &found, proof)).await;
-            self.finish_entry(&event, place, reached).await
+            self.0.login.finish_entry(&event, place, reached).await
         });
         self.0.limits.count_guess(LimitedAction::Forgot, requester.ip, None, login).await
     }
@@ -201,6 +202,6 @@ impl LoginService {
             }),
             event: *event,
         };
-        self.complete_login(work, login).await
+        self.0.login.complete_login(work, login).await
     }
 }

@@ -15,13 +15,13 @@ use hellojohn_store::UnitOfWork;
 use hellojohn_store::pg::accounts::mail_tokens::NewToken;
 use hellojohn_store::pg::organizations::invitations::OrganizationInvitation;
 
+use super::RegistrationService;
 use super::mailed_token::MailedToken;
 use crate::access::is_in_sso_only_domain;
 use crate::accounts::creation::{AccountOrigin, create_account};
 use crate::accounts::default_groups::could_register;
 use crate::audit::{AdminAction, AdminEvent, Administrator, Requester};
 use crate::delivery::mail::Recipient;
-use crate::login::LoginService;
 use crate::login::directory::is_of_directory;
 use crate::organizations::{
     LastOwner, LockedOrganization, checked_member_roles, lock_organizations_first, organization_settings,
@@ -48,7 +48,7 @@ pub enum JoinRegistration {
     Closed,
 }
 
-impl LoginService {
+impl RegistrationService {
     /// Reads an invitation. It stays valid. `None` if it has created its account, whose user has no login method yet.
     ///
     /// # Errors

@@ -7,18 +7,18 @@ use hellojohn_crypto::opaque_token::{OpaqueToken, TokenKind};
 use hellojohn_crypto::secret::SecretString;
 use hellojohn_domain::accounts::user::UserId;
 
+use super::RegistrationService;
 use crate::access::check_tenant;
 use crate::audit::{AccountAction, AccountEvent, AuditOutcome, Requester};
-use crate::login::LoginService;
 use crate::{Code, Result};
 
 /// A token and its tenant.
 pub(super) struct MailedToken {
-    pub(crate) hash: [u8; 32],
-    pub(crate) entry: Arc<TenantEntry>,
+    pub(super) hash: [u8; 32],
+    pub(super) entry: Arc<TenantEntry>,
 }
 
-impl LoginService {
+impl RegistrationService {
     pub(super) fn parse_mailed_token(&self, token: &SecretString) -> Result<MailedToken> {
         let token =
             OpaqueToken::parse_of(TokenKind::Mail, token.expose()).map_err(|_| Code::InvalidMailToken)?;
@@ -28,7 +28,7 @@ impl LoginService {
     }
 }
 
-pub(crate) fn event<'a>(
+pub(super) fn event<'a>(
     requester: &'a Requester,
     presented: &'a MailedToken,
     action: AccountAction,

@@ -1,13 +1,90 @@
-pub(crate) mod invitation;
-pub(crate) mod join_organization;
+//! How users get an account, or get it back: registration, invitations, verification of the email address, password reset.
+//!
+//! `request_mail_link` sends a link, and `mailed_token` reads its token. A use case that ends in a session calls
+//! `LoginService::complete_login`, like every login.
+//!
+//! May use `login`, `accounts`, `organizations` and `delivery`. A request for a link must never show whether an email address has
+//! an account.
+
+mod invitation;
+mod join_organization;
 mod mailed_token;
-pub(crate) mod register;
-pub(crate) mod request_mail_link;
-pub(crate) mod reset_password;
+mod register;
+mod request_mail_link;
+mod reset_password;
 mod verify_email;
+
+use std::sync::Arc;
+
+use hellojohn_cluster::ControlPlane;
+use hellojohn_crypto::hash_pool::HashPool;
+use hellojohn_domain::runtime::clock::Clock;
+use hellojohn_domain::runtime::opaque_arc::OpaqueArc;
+use hellojohn_domain::runtime::rng::Rng;
+pub use hellojohn_store::pg::accounts::mail_tokens::ResetToken;
 
 pub use self::invitation::InvitationOffer;
 pub use self::join_organization::{JoinOffer, JoinRegistration};
 pub use self::register::{FirstSession, NewAccount, Registration, RegistrationOutcome};
 pub use self::request_mail_link::LinkRequest;
 pub use self::reset_password::{CompletedReset, PasswordReset};
+use crate::access::AccessPolicy;
+use crate::accounts::AccountChanges;
+use crate::accounts::settings::AccountSettings;
+use crate::delivery::MailWriter;
+use crate::factors::SecondFactors;
+use crate::factors::passkey_ceremonies::PasskeyCeremonies;
+use crate::login::LoginService;
+use crate::request::limits::RateLimiter;
+use crate::sessions::Sessions;
+use crate::sources::linker::AccountLinker;
+use crate::tokens::authenticator::Authenticator;
+use crate::user_store::UserStores;
+
+/// The parts of a [`RegistrationService`].
+#[derive(Debug)]
+pub struct RegistrationParts {
+    /// Has the steps that all logins share.
+    pub login: LoginService,
+    /// Changes email addresses, passwords and factors.
+    pub accounts: AccountChanges,
+    /// Tenants and clients.
+    pub plane: ControlPlane,
+    /// The user databases.
+    pub stores: UserStores,
+    /// Hashes passwords.
+    pub hashes: Arc<HashPool>,
+    /// The sessions of users.
+    pub sessions: Sessions,
+    /// Enrols the passkey of an invited user.
+    pub factors: SecondFactors,
+    /// Links accounts, and cleans those that a stranger has registered.
+    pub linker: AccountLinker,
+    /// Makes the challenge for a new passkey.
+    pub passkeys: PasskeyCeremonies,
+    /// Writes mails.
+    pub mails: MailWriter,
+    /// Reads access tokens.
+    pub authenticator: Authenticator,
+    /// Decides who gets in.
+    pub access: AccessPolicy,
+    /// Rate limits.
+    pub limits: RateLimiter,
+    /// Rules for passwords and registration.
+    pub settings: Arc<AccountSettings>,
+    /// The clock.
+    pub clock: Arc<dyn Clock>,
+    /// Randomness.
+    pub rng: Arc<dyn Rng>,
+}
+
+/// Registration, invitations and mailed links. Cheap to clone.
+#[derive(Debug, Clone)]
+pub struct RegistrationService(OpaqueArc<RegistrationParts>);
+
+impl RegistrationService {
+    /// A service made of `parts`.
+    pub fn new(parts: RegistrationParts) -> Self {
+        Self(OpaqueArc::new(parts))
+    }
+}

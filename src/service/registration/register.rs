@@ -11,6 +11,7 @@ use hellojohn_domain::runtime::rng;
 use hellojohn_store::RequestScope;
 use serde_json::{Map, Value};
 
+use super::RegistrationService;
 use crate::access::{check_password_api, is_in_sso_only_domain};
 use crate::accounts::attributes::check_registered_attributes;
 use crate::accounts::creation::{AccountOrigin, create_account};
@@ -19,8 +20,9 @@ use crate::accounts::fields::{FieldErrors, password_policy_of};
 use crate::audit::{AccountAction, AccountEvent, AuditOutcome, Requester};
 use crate::delivery::mail::Recipient;
 use crate::login::constant_time::with_constant_time;
+use crate::login::directory::is_of_directory;
+use crate::login::parse_password;
 use crate::login::sequence::{LoginOutcome, SecondFactorInput, VerifiedLogin};
-use crate::login::{LoginService, parse_password};
 use crate::oauth::PresentedClient;
 use crate::request::limits::{LimitedAccount, LimitedAction};
 use crate::request::login_target::{BrowserTarget, LoginTarget, RequestedTokens, TenantClient};
@@ -69,7 +71,7 @@ pub enum RegistrationOutcome {
     /// An account was created.
     Made(Box<NewAccount>),
     /// The user learns the result by mail (`REGISTER_ENUMERATION_SAFE`).
-    ToldByMail,
+    ReportedByMail,
 }
 
 /// A new account.
@@ -81,7 +83,7 @@ pub struct NewAccount {
     pub started: Option<NewSession>,
 }
 
-impl LoginService {
+impl RegistrationService {
     /// Registers an account.
     ///
     /// # Errors
@@ -90,7 +92,7 @@ impl LoginService {
     /// `REGISTER_ENUMERATION_SAFE` is set; `too_many_requests`; `busy`; `storage_unavailable`. With `terms_required` the account
     /// is created, and its browser session waits.
     pub async fn register(&self, requester: &Requester, input: &Registration) -> Result<RegistrationOutcome> {
-        let tenant_client = self.client_for_password_login(&input.tenant, &input.client_id)?;
+        let tenant_client = self.0.login.client_for_password_login(&input.tenant, &input.client_id)?;
         let tenant = &tenant_client.entry.tenant;
         if !tenant.settings.self_registration {
             return Err(Code::RegistrationClosed.into());
@@ -110,7 +112,7 @@ impl LoginService {
         findings.into_result()?;
         let email = email.ok_or_else(|| Error::internal("an invalid address was accepted"))?;
         // The account would stand in the way of the directory's user.
-        if crate::login::directory::is_of_directory(tenant, &email) {
+        if is_of_directory(tenant, &email) {
             return Err(Error::new(Code::RegistrationClosed)
                 .detail("users with such an address log in with their company's password"));
         }
@@ -164,7 +166,7 @@ impl LoginService {
         let to = Recipient::of(Some(&user), &user.email, requester.language);
         let link = self.0.mails.link(tenant, confirmation_mail(&user), &to, Some(&input.client_id), now)?;
         let issued = work.mail_tokens().issue(&link.token, now).await?;
-        let started = match self.optional_login(&mut work, first, &user, requester.ip).await? {
+        let started = match self.0.login.optional_login(&mut work, first, &user, requester.ip).await? {
             Some(target) => {
                 let login = VerifiedLogin {
                     target: &target,
@@ -175,7 +177,7 @@ impl LoginService {
                     preceding: Some(event),
                     event: AccountEvent { action: AccountAction::Login, target: None, ..event },
                 };
-                Some(self.complete_login(work, login).await.map_err(|refusal| refusal.error)?)
+                Some(self.0.login.complete_login(work, login).await.map_err(|refusal| refusal.error)?)
             }
             None => {
                 self.0.stores.commit_with_audit(work, &[event]).await?;
@@ -244,7 +246,7 @@ impl LoginService {
         if issued {
             self.0.mails.issued(tenant, &link);
         }
-        Ok(RegistrationOutcome::ToldByMail)
+        Ok(RegistrationOutcome::ReportedByMail)
     }
 }
 

@@ -11,11 +11,11 @@ use hellojohn_domain::delivery::mail::MailKind;
 use hellojohn_domain::login::first_factor::FirstFactor;
 use hellojohn_store::UnitOfWork;
 
+use super::RegistrationService;
 use crate::access::check_tenant;
 use crate::accounts::fields::FieldErrors;
 use crate::audit::{AccountAction, AccountEvent, AuditOutcome, Requester};
 use crate::delivery::mail::Recipient;
-use crate::login::LoginService;
 use crate::login::constant_time::with_constant_time;
 use crate::request::limits::{LimitedAccount, LimitedAction};
 use crate::request::principal::Authorizer as _;
@@ -33,7 +33,7 @@ pub struct LinkRequest {
     pub email: String,
 }
 
-impl LoginService {
+impl RegistrationService {
     /// Sends a link that sets a new password, if the address has an account.
     ///
     /// # Errors
@@ -79,7 +79,7 @@ impl LoginService {
         action: AccountAction,
     ) -> Result<()> {
         let entry = match &asked.client_id {
-            Some(client_id) => self.client_for_password_login(&asked.tenant, client_id)?.entry,
+            Some(client_id) => self.0.login.client_for_password_login(&asked.tenant, client_id)?.entry,
             None => self.0.plane.view().tenant(&asked.tenant).cloned().ok_or(Code::TenantNotFound)?,
         };
         check_tenant(&entry.tenant)?;
@@ -115,7 +115,7 @@ impl LoginService {
         action: AccountAction,
     ) -> Result<()> {
         let (now, to) = (self.0.clock.now(), Recipient::of(user, email, requester.language));
-        let kind = self.kind_for(&mut work, to.user, kind).await?;
+        let kind = self.0.login.kind_for(&mut work, to.user, kind).await?;
         let link = self.0.mails.link(tenant, kind, &to, client_id, now)?;
         let is_of_use = match user.filter(|_| kind == MailKind::Reset) {
             Some(user) => self

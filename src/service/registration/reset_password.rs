@@ -8,13 +8,14 @@ use hellojohn_domain::login::first_factor::FirstFactor;
 use hellojohn_store::UnitOfWork;
 use hellojohn_store::pg::accounts::mail_tokens::ResetToken;
 
+use super::RegistrationService;
 use super::mailed_token::{MailedToken, event};
 use crate::access::check_password_api;
 use crate::accounts::PasswordUpdate;
 use crate::accounts::fields::{FieldErrors, password_policy_of};
 use crate::audit::{AccountAction, AccountEvent, Requester};
+use crate::login::parse_password;
 use crate::login::sequence::{LoginOutcome, SecondFactorInput, VerifiedLogin};
-use crate::login::{LoginService, parse_password};
 use crate::oauth::PresentedClient;
 use crate::organizations::lock_organizations_first;
 use crate::request::limits::LimitedAction;
@@ -49,7 +50,7 @@ pub struct CompletedReset {
     pub login: Option<LoginOutcome>,
 }
 
-impl LoginService {
+impl RegistrationService {
     /// Checks the token of a reset before the user chooses a password. The token stays valid.
     ///
     /// # Errors
@@ -195,7 +196,7 @@ impl LoginService {
             .await?;
         let target = tenant_client
             .map(|client| LoginTarget::Tokens(client.clone(), RequestedTokens::OwnApi(None, None)));
-        let target = self.optional_login(&mut work, target, &user, event.requester.ip).await?;
+        let target = self.0.login.optional_login(&mut work, target, &user, event.requester.ip).await?;
         let Some(target) = target else {
             self.0.stores.commit_with_audit(work, &[*event]).await?;
             return Ok(None);
@@ -217,7 +218,7 @@ impl LoginService {
             },
         };
         // No second factor was presented, so no failure was counted or audited.
-        let outcome = self.complete_login(work, login).await.map_err(|refusal| refusal.error)?;
+        let outcome = self.0.login.complete_login(work, login).await.map_err(|refusal| refusal.error)?;
         Ok(Some(outcome))
     }
 
@@ -230,8 +231,8 @@ impl LoginService {
     ) -> Result<Option<TenantClient>> {
         let slug = &presented.entry.tenant.slug;
         Ok(match (named, asked) {
-            (Some(client_id), _) => Some(self.client_for_password_login(slug, client_id)?),
-            (None, Some(client_id)) => self.client_for_password_login(slug, client_id).ok(),
+            (Some(client_id), _) => Some(self.0.login.client_for_password_login(slug, client_id)?),
+            (None, Some(client_id)) => self.0.login.client_for_password_login(slug, client_id).ok(),
             (None, None) => None,
         })
     }

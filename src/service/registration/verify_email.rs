@@ -3,14 +3,14 @@
 use hellojohn_crypto::cookie_tokens::CookieTokens;
 use hellojohn_crypto::secret::SecretString;
 
+use super::RegistrationService;
 use super::mailed_token::event;
 use crate::audit::{AccountAction, Requester};
-use crate::login::LoginService;
 use crate::request::limits::LimitedAction;
 use crate::sources::linker::is_session_of_creator;
 use crate::{Code, Result};
 
-impl LoginService {
+impl RegistrationService {
     /// Marks the address as verified. The token stays valid until it expires, so that opening the link twice, or after a mail
     /// scanner did, gives no error.
     ///

@@ -6,17 +6,20 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use hellojohn_cluster::ControlPlane;
 use hellojohn_control::{Slug, TenantEntry};
-use hellojohn_crypto::hash_pool::AdmittedLogin;
+use hellojohn_crypto::hash_pool::{AdmittedLogin, HashPool};
 use hellojohn_crypto::sealed_answer::FormKey;
 use hellojohn_crypto::secret::SecretBytes;
-use hellojohn_domain::runtime::rng;
+use hellojohn_domain::runtime::clock::Clock;
+use hellojohn_domain::runtime::opaque_arc::OpaqueArc;
+use hellojohn_domain::runtime::rng::{self, Rng};
 use hellojohn_store::RequestScope;
 use hellojohn_tasks::TaskContext;
 use tokio::sync::oneshot;
 use tokio::time::{sleep, timeout};
 
-use crate::login::LoginService;
+use crate::user_store::UserStores;
 use crate::{Code, Error, Result};
 
 /// How long an answer is given again.
@@ -32,7 +35,7 @@ const CLAIMED: &str = "form claim";
 /// What to do with a form.
 #[derive(Debug)]
 pub enum FormTurn {
-    /// Work on it, by [`LoginService::answer_form`].
+    /// Work on it, by [`RepeatedForms::answer_form`].
     First(FormClaim),
     /// It has this answer.
     Again(SecretBytes),
@@ -45,7 +48,31 @@ pub struct FormClaim {
     key: Box<FormKey>,
 }
 
-impl LoginService {
+/// The parts of a [`RepeatedForms`].
+#[derive(Debug)]
+pub struct RepeatedFormParts {
+    /// Tenants and clients.
+    pub plane: ControlPlane,
+    /// The user databases.
+    pub stores: UserStores,
+    /// Tells whether a login with a password has room.
+    pub hashes: Arc<HashPool>,
+    /// The clock.
+    pub clock: Arc<dyn Clock>,
+    /// Randomness.
+    pub rng: Arc<dyn Rng>,
+}
+
+/// Answers a form that is sent twice with the result of the first request. Cheap to clone.
+#[derive(Debug, Clone)]
+pub struct RepeatedForms(OpaqueArc<RepeatedFormParts>);
+
+impl RepeatedForms {
+    /// A service made of `parts`.
+    pub fn new(parts: RepeatedFormParts) -> Self {
+        Self(OpaqueArc::new(parts))
+    }
+
     /// Claims the form with these bytes, or waits for its answer. Without `may_claim` it only looks for an answer.
     ///
     /// # Errors

@@ -8,7 +8,7 @@ use hellojohn_domain::saml::SamlParty;
 use super::SamlService;
 use crate::{Code, Error, Result};
 
-impl SamlService<'_> {
+impl SamlService {
     /// Some products have one entity ID for all their instances. The ACS tells these apart.
     pub(super) async fn find_requester(
         &self,

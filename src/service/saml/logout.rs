@@ -42,7 +42,7 @@ enum AfterLogout {
     Answer { party: SamlParty, request: String, relay_state: Option<String> },
 }
 
-impl SamlService<'_> {
+impl SamlService {
     /// Where the browser goes after the session has ended: to the first party, or else `back`.
     ///
     /// # Errors
@@ -91,7 +91,7 @@ impl SamlService<'_> {
         issuer: &str,
         message: &SamlMessage,
     ) -> Result<LogoutRound> {
-        let (tenant, stores) = (&entry.tenant, &self.parts.stores);
+        let (tenant, stores) = (&entry.tenant, &self.0.stores);
         let mut outcome =
             Err(SamlError::new(format!("no provider and no client has the entity ID {issuer:?}")));
         let mut providers = 0;
@@ -104,7 +104,7 @@ impl SamlService<'_> {
                 Vec::new()
             };
             let read = |peer: &SamlPeer| {
-                message.logout_request(peer, &keys, &self.url(tenant, "slo"), self.parts.clock.now())
+                message.logout_request(peer, &keys, &self.url(tenant, "slo"), self.0.clock.now())
             };
             let request = match self.verify_from(entry, &party, message.verification_size(), &read).await? {
                 Ok(request) => request,
@@ -120,7 +120,7 @@ impl SamlService<'_> {
                 .named(&party, &request.name, &request.session_indexes)
                 .await?;
             for (_, user, sid) in &sessions {
-                self.login.sessions().end_session_by_sid(requester, &tenant.slug, *user, *sid).await?;
+                self.0.sessions.end_session_by_sid(requester, &tenant.slug, *user, *sid).await?;
             }
             let mut work = stores.begin(tenant).await?;
             work.saml().leave(&sessions.iter().map(|(row, ..)| *row).collect::<Vec<_>>()).await?;
@@ -138,19 +138,17 @@ impl SamlService<'_> {
 
     async fn find_round(&self, entry: &TenantEntry, id: &str) -> Result<Option<LogoutRound>> {
         let Ok(token) = OpaqueToken::parse_of(TokenKind::ProviderState, id) else { return Ok(None) };
-        let sealed =
-            self.parts.stores.read(&entry.tenant).await?.provider_logins().find(&token.hash()).await?;
+        let sealed = self.0.stores.read(&entry.tenant).await?.provider_logins().find(&token.hash()).await?;
         Ok(sealed
             .and_then(|sealed| self.open(["saml", "logout", entry.tenant.slug.as_str(), ""], &sealed).ok()))
     }
 
     async fn next_stop(&self, entry: &TenantEntry, round: LogoutRound) -> Result<Option<String>> {
-        let (tenant, now) = (&entry.tenant, self.parts.clock.now());
+        let (tenant, now) = (&entry.tenant, self.0.clock.now());
         while let Some((user, sid)) = round.session {
-            let token =
-                OpaqueToken::generate_of(TokenKind::ProviderState, self.parts.rng.as_ref(), &tenant.slug);
+            let token = OpaqueToken::generate_of(TokenKind::ProviderState, self.0.rng.as_ref(), &tenant.slug);
             let sealed = self.seal(["saml", "logout", tenant.slug.as_str(), ""], &round)?;
-            let mut work = self.parts.stores.begin(tenant).await?;
+            let mut work = self.0.stores.begin(tenant).await?;
             let Some((party, subject)) = work.saml().take_next(user, FamilyId(sid)).await? else { break };
             // Counted for the account, so that the logins of a whole office do not cut a logout short.
             let counted_as = std::net::IpAddr::from(*user.0.as_bytes());
@@ -202,7 +200,7 @@ impl SamlService<'_> {
         let provider = tenant.settings.social_providers.get(&party.name).filter(|_| party.is_provider);
         let issuer =
             &provider.map_or_else(|| self.url(tenant, "metadata"), |provider| provider.client_id.clone());
-        let xml = write(MessageHeader { id, issuer, destination, now: self.parts.clock.now() });
+        let xml = write(MessageHeader { id, issuer, destination, now: self.0.clock.now() });
         binding::redirect(destination, (name, &xml), relay_state, &self.signing_key(tenant)?)
             .map(Some)
             .map_err(Error::internal)

@@ -1,6 +1,9 @@
-//! SAML 2.0: logins at the providers of companies (`provider`), logins for applications (`sso`), and the logout of both.
+//! SAML 2.0: logins at the providers of organizations (`provider`), logins for applications (`sso`), and the logout of both.
 //!
 //! What a browser carries between two steps is sealed, or a token for a row in the database, so any node can continue.
+//! Messages of 32 KiB or more are parsed off the runtime's threads (`request::long_work`), so they delay no other request.
+//!
+//! May use `login`, `sessions`, `sources` and `access`. Must never name `federation`, which calls it, or `oauth`.
 
 mod acs;
 pub(crate) mod attributes;
@@ -12,33 +15,58 @@ mod sso;
 
 use std::sync::Arc;
 
+use hellojohn_cluster::{ControlPlane, Sealing};
+use hellojohn_connectors::outbound::OutboundClient;
 use hellojohn_connectors::saml::SamlError;
 use hellojohn_connectors::saml::metadata::OwnMetadata;
 use hellojohn_control::documents::{SamlKey, SecretField, Tenant};
 use hellojohn_control::{Slug, TenantEntry};
 use hellojohn_crypto::x509::{CertifiedKey, PinnedCertificate};
-use hellojohn_domain::runtime::rng;
+use hellojohn_domain::runtime::clock::Clock;
+use hellojohn_domain::runtime::opaque_arc::OpaqueArc;
+use hellojohn_domain::runtime::rng::{self, Rng};
 pub use provider::SamlReturn;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 pub use sso::{SsoOutcome, SsoTicket};
 
-use crate::login::{LoginParts, LoginService};
+use crate::access::AccessPolicy;
+use crate::login::LoginService;
+use crate::sessions::Sessions;
+use crate::sources::providers::SocialLogins;
+use crate::user_store::UserStores;
 use crate::{Code, Error, Result};
 
-/// The use cases of SAML.
-#[derive(Debug, Clone, Copy)]
-pub struct SamlService<'a> {
-    login: &'a LoginService,
-    parts: &'a LoginParts,
+/// The parts of a [`SamlService`].
+#[derive(Debug)]
+pub struct SamlParts {
+    /// Mails the verification that an application demands.
+    pub login: LoginService,
+    /// Tenants and clients.
+    pub plane: ControlPlane,
+    /// The user databases.
+    pub stores: UserStores,
+    /// The sessions of users.
+    pub sessions: Sessions,
+    /// Identity providers.
+    pub social: Arc<SocialLogins>,
+    /// Decides who gets in.
+    pub access: AccessPolicy,
+    /// Opens the tenants' SAML keys.
+    pub sealing: Sealing,
+    /// Fetches the metadata of others.
+    pub outbound: OutboundClient,
+    /// The installation's URL.
+    pub public_url: String,
+    /// The clock.
+    pub clock: Arc<dyn Clock>,
+    /// Randomness.
+    pub rng: Arc<dyn Rng>,
 }
 
-impl LoginService {
-    /// Its part that speaks SAML.
-    pub fn saml(&self) -> SamlService<'_> {
-        SamlService { login: self, parts: &self.0 }
-    }
-}
+/// The use cases of SAML. Cheap to clone.
+#[derive(Debug, Clone)]
+pub struct SamlService(OpaqueArc<SamlParts>);
 
 /// The address of a page of the tenant below `/saml`.
 pub fn saml_url(public_url: &str, tenant: &Slug, path: &str) -> String {
@@ -52,13 +80,18 @@ impl From<SamlError> for Error {
     }
 }
 
-impl SamlService<'_> {
+impl SamlService {
+    /// A service made of `parts`.
+    pub fn new(parts: SamlParts) -> Self {
+        Self(OpaqueArc::new(parts))
+    }
+
     /// Our metadata: as an identity provider, or as the application of this provider.
     ///
     /// # Errors
     /// `tenant_not_found`; `route_not_found` for that of an identity provider without a key.
     pub fn metadata(&self, tenant: &Slug, provider: Option<&str>) -> Result<String> {
-        let entry = self.parts.plane.view().tenant(tenant).cloned().ok_or(Code::TenantNotFound)?;
+        let entry = self.0.plane.view().tenant(tenant).cloned().ok_or(Code::TenantNotFound)?;
         let tenant = &entry.tenant;
         if provider.is_none() && tenant.settings.saml.is_none() {
             return Err(no_key());
@@ -96,7 +129,7 @@ impl SamlService<'_> {
 
     /// A tenant with SAML.
     fn entry(&self, tenant: &Slug) -> Result<Arc<TenantEntry>> {
-        let entry = self.parts.plane.view().tenant(tenant).cloned().ok_or(Code::TenantNotFound)?;
+        let entry = self.0.plane.view().tenant(tenant).cloned().ok_or(Code::TenantNotFound)?;
         if entry.tenant.settings.saml.is_none() {
             return Err(no_key());
         }
@@ -104,7 +137,7 @@ impl SamlService<'_> {
     }
 
     fn url(&self, tenant: &Tenant, path: &str) -> String {
-        saml_url(tenant.public_url(&self.parts.settings.public_url), &tenant.slug, path)
+        saml_url(tenant.public_url(&self.0.public_url), &tenant.slug, path)
     }
 
     fn acs_url(&self, tenant: &Tenant, provider: &str) -> String {
@@ -117,7 +150,7 @@ impl SamlService<'_> {
             let (certificate, sealed) =
                 key.certificate.as_ref().zip(key.private_key.as_ref()).ok_or_else(no_key)?;
             let private = self
-                .parts
+                .0
                 .sealing
                 .open_setting(&tenant.slug, SecretField::SamlKey(name), sealed)
                 .map_err(Error::internal)?;
@@ -132,20 +165,16 @@ impl SamlService<'_> {
 
     /// 128 random bits as an `xs:ID` (SAML Core §1.3.4).
     fn new_id(&self) -> String {
-        format!("_{}", data_encoding::HEXLOWER.encode(&rng::bytes::<16>(self.parts.rng.as_ref())))
+        format!("_{}", data_encoding::HEXLOWER.encode(&rng::bytes::<16>(self.0.rng.as_ref())))
     }
 
     fn seal(&self, about: [&str; 4], content: &impl Serialize) -> Result<String> {
         let content = serde_json::to_vec(content).map_err(Error::internal)?;
-        self.parts
-            .social
-            .state_sealer
-            .seal(self.parts.rng.as_ref(), &about, &content)
-            .map_err(Error::internal)
+        self.0.social.state_sealer.seal(self.0.rng.as_ref(), &about, &content).map_err(Error::internal)
     }
 
     fn open<T: DeserializeOwned>(&self, about: [&str; 4], sealed: &str) -> Result<T> {
-        let content = self.parts.social.state_sealer.open(&about, sealed);
+        let content = self.0.social.state_sealer.open(&about, sealed);
         Ok(content
             .and_then(|content| serde_json::from_slice(content.expose()).ok())
             .ok_or(Code::InvalidLoginState)?)

@@ -73,7 +73,7 @@ fn key_of(url: &str, party: &SamlParty) -> String {
     format!("{url}#{}", if party.is_provider { "idp" } else { "sp" })
 }
 
-impl SamlService<'_> {
+impl SamlService {
     /// # Errors
     /// `provider_not_allowed` if there is no such party; `provider_failed` without good metadata.
     pub(super) async fn peer(&self, entry: &TenantEntry, party: &SamlParty) -> Result<SamlPeer> {
@@ -107,8 +107,8 @@ impl SamlService<'_> {
         }
         let Some((_, Some(url))) = settings_of(entry, party) else { return Ok(verified) };
         let (key, mut work) =
-            (format!("{}-refused", key_of(url, party)), self.parts.stores.begin(&entry.tenant).await?);
-        let is_due = work.saml().claim_fetch(&key, PAUSE, self.parts.clock.now()).await?;
+            (format!("{}-refused", key_of(url, party)), self.0.stores.begin(&entry.tenant).await?);
+        let is_due = work.saml().claim_fetch(&key, PAUSE, self.0.clock.now()).await?;
         work.commit().await?;
         if is_due
             && let Ok(fetched) = Box::pin(self.fetch_peer(entry, party, url)).await?
@@ -121,9 +121,9 @@ impl SamlService<'_> {
 
     /// Fetches metadata of which there is none. Strangers get here, so an address that fails is not asked each time.
     async fn first_fetch(&self, entry: &TenantEntry, party: &SamlParty, url: &str) -> Result<SamlPeer> {
-        let (key, now) = (format!("{}-failed", key_of(url, party)), self.parts.clock.now());
+        let (key, now) = (format!("{}-failed", key_of(url, party)), self.0.clock.now());
         let failed = |why: &str| Error::new(Code::ProviderFailed).context(why.to_owned());
-        let last = self.parts.stores.read(&entry.tenant).await?.saml().metadata(&key).await?;
+        let last = self.0.stores.read(&entry.tenant).await?.saml().metadata(&key).await?;
         if let Some((why, _)) = last.filter(|(_, at)| now < at.plus(PAUSE)) {
             return Err(failed(why.as_str().unwrap_or_default()));
         }
@@ -131,8 +131,8 @@ impl SamlService<'_> {
             Ok(peer) => return Ok(peer),
             Err(why) => why.to_string().replace('\0', ""),
         };
-        let mut work = self.parts.stores.begin(&entry.tenant).await?;
-        work.saml().keep_metadata(&key, &why.as_str().into(), self.parts.clock.now()).await?;
+        let mut work = self.0.stores.begin(&entry.tenant).await?;
+        work.saml().keep_metadata(&key, &why.as_str().into(), self.0.clock.now()).await?;
         work.commit().await?;
         Err(failed(&why))
     }
@@ -145,7 +145,7 @@ impl SamlService<'_> {
     ) -> Result<std::result::Result<SamlPeer, &'e str>> {
         let (stated, url) = settings_of(entry, party).ok_or(Code::ProviderNotAllowed)?;
         let Some(url) = url else { return Ok(Ok(stated)) };
-        let kept = self.parts.stores.read(&entry.tenant).await?.saml().metadata(&key_of(url, party)).await?;
+        let kept = self.0.stores.read(&entry.tenant).await?.saml().metadata(&key_of(url, party)).await?;
         let kept = kept.and_then(|(metadata, _)| serde_json::from_value::<SamlPeer>(metadata).ok());
         Ok(kept.filter(|kept| stated.entity_id.is_empty() || kept.entity_id == stated.entity_id).ok_or(url))
     }
@@ -196,7 +196,7 @@ impl SamlService<'_> {
         let stated = settings_of(entry, party).map(|(peer, _)| peer.entity_id).unwrap_or_default();
         let fetched = async {
             let answer =
-                self.parts.outbound.download(url).await.map_err(|error| SamlError::new(error.to_string()))?;
+                self.0.outbound.download(url).await.map_err(|error| SamlError::new(error.to_string()))?;
             if answer.status != 200 {
                 return Err(SamlError::new(format!("the address of the metadata answers {}", answer.status)));
             }
@@ -215,9 +215,9 @@ impl SamlService<'_> {
         let (fetched, tenant) = (fetched.await, &entry.tenant);
         match &fetched {
             Ok(peer) => {
-                let mut work = self.parts.stores.begin(tenant).await?;
+                let mut work = self.0.stores.begin(tenant).await?;
                 work.saml()
-                    .keep_metadata(&key_of(url, party), &serde_json::json!(peer), self.parts.clock.now())
+                    .keep_metadata(&key_of(url, party), &serde_json::json!(peer), self.0.clock.now())
                     .await?;
                 work.commit().await?;
             }
@@ -232,8 +232,8 @@ impl SamlService<'_> {
     ///
     /// # Errors
     /// The first error of a user database.
-    pub async fn refresh_metadata(self) -> Result<()> {
-        let (view, mut rounds) = (self.parts.plane.view(), Vec::new());
+    pub async fn refresh_metadata(&self) -> Result<()> {
+        let (view, mut rounds) = (self.0.plane.view(), Vec::new());
         for entry in view.tenants().values().filter(|entry| entry.tenant.settings.saml.is_some()) {
             for party in parties(entry) {
                 rounds.push(self.refresh_peer(entry, party));
@@ -252,7 +252,7 @@ impl SamlService<'_> {
     }
 
     async fn claim_refresh(&self, tenant: &Tenant, key: &str) -> Result<bool> {
-        let (mut work, now) = (self.parts.stores.begin(tenant).await?, self.parts.clock.now());
+        let (mut work, now) = (self.0.stores.begin(tenant).await?, self.0.clock.now());
         let is_ours = match work.saml().metadata(key).await? {
             Some((_, last)) if last.plus(REFRESH) <= now => {
                 work.saml().claim_metadata(key, last, now).await?

@@ -9,7 +9,7 @@ use url::form_urlencoded::byte_serialize;
 use super::SamlService;
 use crate::{Code, Error, Result};
 
-impl SamlService<'_> {
+impl SamlService {
     /// The client of the provider's tile, and the URL that opens it. A URL that begins with a slash is a path of this server.
     ///
     /// # Errors

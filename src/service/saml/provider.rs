@@ -1,4 +1,4 @@
-//! Logins at a SAML provider, as a part of `login::federation`.
+//! Logins at a SAML provider, as a part of `federation`.
 //!
 //! The login's `state` is the id of our request, so no `RelayState` is needed. The provider's form comes from another site,
 //! without our cookies. So its assertion is verified at once, and what it says goes on as a sealed `code` to the usual
@@ -72,7 +72,7 @@ fn describe_login(tenant: &Tenant, name: &str, login: SamlLogin) -> String {
     login.describe(describe_attributes(&tenant.settings, &values))
 }
 
-impl SamlService<'_> {
+impl SamlService {
     /// The address at the provider that begins the login with this `state`.
     pub(crate) async fn login_url(
         &self,
@@ -90,8 +90,7 @@ impl SamlService<'_> {
     /// # Errors
     /// `provider_not_allowed`, `provider_failed`.
     pub async fn test_url(&self, tenant: &Slug, name: &str) -> Result<String> {
-        let end =
-            self.seal(["saml", "test", tenant.as_str(), name], &self.parts.clock.now().plus(TEST_LIFE))?;
+        let end = self.seal(["saml", "test", tenant.as_str(), name], &self.0.clock.now().plus(TEST_LIFE))?;
         self.request_url(&*self.entry(tenant)?, name, &format!("{TEST}{end}"), false).await
     }
 
@@ -131,7 +130,7 @@ impl SamlService<'_> {
         force: bool,
     ) -> Result<String> {
         let issuer = &tenant.settings.social_providers.get(name).ok_or(Code::ProviderNotAllowed)?.client_id;
-        let header = MessageHeader { id, issuer, destination, now: self.parts.clock.now() };
+        let header = MessageHeader { id, issuer, destination, now: self.0.clock.now() };
         Ok(header.authn_request(&self.acs_url(tenant, name), force))
     }
 
@@ -143,7 +142,7 @@ impl SamlService<'_> {
         let entry = self.entry(tenant)?;
         let request = parse_message(message.size(), || message.in_response_to()).await.unwrap_or_default();
         if let Some(sealed) = request.strip_prefix(TEST) {
-            if self.parts.clock.now() >= self.open(["saml", "test", tenant.as_str(), name], sealed)? {
+            if self.0.clock.now() >= self.open(["saml", "test", tenant.as_str(), name], sealed)? {
                 return Err(Code::InvalidLoginState.into());
             }
             return Ok(SamlReturn::Tested(
@@ -182,7 +181,7 @@ impl SamlService<'_> {
                 recipient: &self.acs_url(tenant, name),
                 request,
                 keys: &keys,
-                now: self.parts.clock.now(),
+                now: self.0.clock.now(),
             };
             message.assertion(&expected).map(|assertion| (peer.entity_id.clone(), assertion))
         };
@@ -213,7 +212,7 @@ impl SamlService<'_> {
         name: &str,
         subject: &SamlSubject,
     ) -> Result<()> {
-        let (id, now) = (rng::uuid(self.parts.rng.as_ref()), self.parts.clock.now());
+        let (id, now) = (rng::uuid(self.0.rng.as_ref()), self.0.clock.now());
         let new = NewSamlSession {
             id,
             user,

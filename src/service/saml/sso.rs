@@ -75,7 +75,7 @@ pub enum SsoOutcome {
     NotAllowed(ClientId),
 }
 
-impl SamlService<'_> {
+impl SamlService {
     /// Checks an `AuthnRequest`.
     ///
     /// # Errors
@@ -111,7 +111,7 @@ impl SamlService<'_> {
         let acs_url =
             self.registered_acs(entry, &party_of(client), wanted.as_deref(), request.acs_index).await?;
         let (client, force, begun) =
-            ((client.id, client.client_id.clone()), request.force, self.parts.clock.now());
+            ((client.id, client.client_id.clone()), request.force, self.0.clock.now());
         let checked = CheckedRequest { client, acs_url, request, relay_state, begun };
         Ok(SsoTicket { sealed: self.seal(["saml", "sso", entry.tenant.slug.as_str(), ""], &checked)?, force })
     }
@@ -133,7 +133,7 @@ impl SamlService<'_> {
         let entry = self.entry(tenant)?;
         let checked: CheckedRequest = self.open(["saml", "sso", tenant.as_str(), ""], ticket)?;
         let CheckedRequest { client: (uuid, client_id), request, begun, .. } = &checked;
-        if self.parts.clock.now() >= begun.plus(TICKET_LIFE) {
+        if self.0.clock.now() >= begun.plus(TICKET_LIFE) {
             return Err(Code::InvalidLoginState.into());
         }
         let client =
@@ -152,13 +152,13 @@ impl SamlService<'_> {
             Some(login) => match self.shortcoming(&entry, client, &checked, login).await? {
                 // Another login would end the same way.
                 Some(error) if login.session.created_at >= *begun && !request.passive => {
-                    return Box::pin(self.parts.stores.audit_refusal(&event, Err(error))).await;
+                    return Box::pin(self.0.stores.audit_refusal(&event, Err(error))).await;
                 }
                 Some(error) => {
                     log_in(request.two_factors || error.code() == Code::UnmetAuthenticationRequirements)
                 }
                 None if is_unconfirmed(client, settings, &login.user) => {
-                    self.parts.stores.record_access_refusal(&event, AccessRefusal::EmailUnverified).await;
+                    self.0.stores.record_access_refusal(&event, AccessRefusal::EmailUnverified).await;
                     SsoOutcome::ConfirmAddress(client_id.clone())
                 }
                 None => match self
@@ -170,12 +170,11 @@ impl SamlService<'_> {
                         SsoOutcome::NotAllowed(client_id.clone())
                     }
                     Err(error) if error.code() == Code::UnmetAuthenticationRequirements => {
-                        self.parts.stores.record_access_refusal(&event, AccessRefusal::MfaRequired).await;
+                        self.0.stores.record_access_refusal(&event, AccessRefusal::MfaRequired).await;
                         SsoOutcome::NeedsMfa(client_id.clone())
                     }
                     Err(error) if matches!(error.code(), Code::LoginRequired | Code::NetworkNotAllowed) => {
-                        Box::pin(self.parts.stores.record_refusal(&event, error.code().as_str(), &error))
-                            .await;
+                        Box::pin(self.0.stores.record_refusal(&event, error.code().as_str(), &error)).await;
                         // After a login for this request, another one would be no newer.
                         let is_curable =
                             error.code() == Code::LoginRequired && login.session.created_at < *begun;
@@ -192,7 +191,7 @@ impl SamlService<'_> {
             return self.refuse_request(&entry, &checked, "NoPassive");
         }
         if let (SsoOutcome::ConfirmAddress(_), Some(login)) = (&next, &login) {
-            self.login.send_first_verification(requester, &entry.tenant, client_id, &login.user).await?;
+            self.0.login.send_first_verification(requester, &entry.tenant, client_id, &login.user).await?;
         }
         Ok(next)
     }
@@ -207,7 +206,7 @@ impl SamlService<'_> {
             id: &self.new_id(),
             issuer: &self.url(&entry.tenant, "metadata"),
             destination: &checked.acs_url,
-            now: self.parts.clock.now(),
+            now: self.0.clock.now(),
         };
         let key = self.signing_key(&entry.tenant)?;
         Ok(answer(checked, &header.refusal(status, checked.request.id.as_deref(), &key)?))
@@ -223,7 +222,7 @@ impl SamlService<'_> {
     ) -> Result<Option<Error>> {
         let (session, CheckedRequest { request, begun, .. }) = (&login.session, checked);
         let access = login.access_request(AccessPoint::BrowserLogin, entry, Some(client));
-        let lacks_mfa = match self.parts.access.check(FactSource::Stores(&self.parts.stores), access).await? {
+        let lacks_mfa = match self.0.access.check(FactSource::Stores(&self.0.stores), access).await? {
             Ok(_) => false,
             Err(refusal) if refusal.needs_factor() => true,
             Err(refusal) => return Ok(Some(refusal.into())),
@@ -250,11 +249,11 @@ impl SamlService<'_> {
         login @ BrowserUser { session, user, .. }: &BrowserUser,
         choice: Option<&str>,
     ) -> Result<SsoOutcome> {
-        let (tenant, now) = (&entry.tenant, self.parts.clock.now());
+        let (tenant, now) = (&entry.tenant, self.0.clock.now());
         let by_password = FirstFactor::from_amr(&session.amr).is_some_and(|first| first.is_typed_password());
         let has_mfa = counts_as_mfa(tenant, &session.amr);
         let class = checked.request.classes.choose(has_mfa, by_password);
-        let mut work = self.parts.stores.begin(tenant).await?;
+        let mut work = self.0.stores.begin(tenant).await?;
         work.read_roles_with_lock(true);
         // A logout locks the account, too. It either comes before, or finds this application among its parties.
         work.users().find_for_update(user.id).await?;
@@ -269,14 +268,14 @@ impl SamlService<'_> {
         request.grant =
             request.grant.asking_for(choice.and_then(|choice| chosen_organization(choice, user.id)));
         let facts = AccountFacts::read_for(&mut work, &request).await?;
-        let allowed = match self.parts.access.check(FactSource::Known(&facts), request.clone()).await? {
+        let allowed = match self.0.access.check(FactSource::Known(&facts), request.clone()).await? {
             Err(refusal @ (AccessRefusal::OrganizationAccount | AccessRefusal::NotAllowed)) => {
                 work.rollback();
-                return Err(self.parts.stores.refuse_at_client(&event, client, refusal).await);
+                return Err(self.0.stores.refuse_at_client(&event, client, refusal).await);
             }
             Err(refusal @ AccessRefusal::NotMember) => {
                 work.rollback();
-                Box::pin(self.parts.stores.record_access_refusal(&event, refusal)).await;
+                Box::pin(self.0.stores.record_access_refusal(&event, refusal)).await;
                 return Err(refusal.into());
             }
             Err(AccessRefusal::OrganizationNotChosen) => {
@@ -293,7 +292,7 @@ impl SamlService<'_> {
         let user = &if user.username.is_some() {
             user.clone()
         } else {
-            self.login.sessions().with_username(&mut work, entry, user).await?
+            self.0.sessions.with_username(&mut work, entry, user).await?
         };
         let with_permissions =
             settings.attributes.values().any(|source| *source == SamlSource::Claim(ClaimSource::Permissions));
@@ -350,7 +349,7 @@ impl SamlService<'_> {
         let response = envelope
             .response(checked.request.id.as_deref(), &new, &self.signing_key(tenant)?)
             .map_err(Error::internal)?;
-        let (id, party) = (rng::uuid(self.parts.rng.as_ref()), &party_of(client));
+        let (id, party) = (rng::uuid(self.0.rng.as_ref()), &party_of(client));
         work.saml()
             .join(
                 &NewSamlSession {
@@ -364,7 +363,7 @@ impl SamlService<'_> {
                 now,
             )
             .await?;
-        self.parts.stores.commit_with_audit(work, &[event]).await?;
+        self.0.stores.commit_with_audit(work, &[event]).await?;
         Ok(answer(checked, &response))
     }
 }

@@ -141,7 +141,7 @@ impl UserService {
         client: Option<&Client>,
         user: &User,
     ) -> Result<Vec<FirstFactor>> {
-        let methods = self.0.login.invitation_methods(work, entry, client, user, true).await?;
+        let methods = self.0.registration.invitation_methods(work, entry, client, user, true).await?;
         if !methods.is_empty() {
             return Ok(methods);
         }

@@ -57,6 +57,7 @@ use crate::audit::{AdminAction, AdminEvent, Administrator};
 use crate::delivery::MailWriter;
 use crate::factors::SecondFactors;
 use crate::login::LoginService;
+use crate::registration::RegistrationService;
 use crate::request::implied_tenant::{client_with_uuid, implied_tenant};
 use crate::sources::linker::AccountLinker;
 use crate::tokens::TokenIssuer;
@@ -69,6 +70,8 @@ pub struct UserServiceParts {
     pub accounts: AccountChanges,
     /// Mails notices.
     pub login: LoginService,
+    /// Knows the login methods that an invitation offers.
+    pub registration: RegistrationService,
     /// Knows the second factors of accounts.
     pub factors: SecondFactors,
     /// Removes the login methods that a stranger may have added.

@@ -4,7 +4,8 @@ use super::source::SourceFile;
 use super::workspace;
 
 /// The use cases that build on logins. All other modules are below `login`.
-const ABOVE_LOGIN: &[&str] = &["console", "oauth", "own_account", "saml", "users"];
+const ABOVE_LOGIN: &[&str] =
+    &["console", "federation", "oauth", "own_account", "registration", "saml", "users"];
 
 fn imports_login_from_below(source: &SourceFile) -> bool {
     let module = source.module();

@@ -244,7 +244,7 @@ async fn metadata_is_fetched_every_hour_and_the_last_good_one_stays() {
     ] {
         *served.lock().unwrap() = now_served;
         world.clock.advance(Duration::from_secs(minutes * 60));
-        world.state.login_service.saml().refresh_metadata().await.unwrap();
+        world.state.saml.refresh_metadata().await.unwrap();
         let begun = world.visitor().open("/v1/auth/social/corp/start?tenant_id=acme").await;
         assert!(begun.answer.header("location").unwrap().starts_with(leads_to), "{:?}", begun.answer.headers);
     }

@@ -12,7 +12,7 @@ use hellojohn_crypto::cookie_tokens::CookieTokens;
 use hellojohn_crypto::opaque_token::{OpaqueToken, TokenKind};
 use hellojohn_service::audit::Requester;
 use hellojohn_service::login::LoginService;
-use hellojohn_service::registration::{LinkRequest, PasswordReset};
+use hellojohn_service::registration::{LinkRequest, PasswordReset, RegistrationService};
 use hellojohn_service::{Code, Error, FieldError};
 
 use super::accepted;
@@ -41,6 +41,7 @@ fn link_request(
 
 pub(super) async fn start_verification(
     State(login_service): State<LoginService>,
+    State(registration_service): State<RegistrationService>,
     Extracted(requester): Extracted<Requester>,
     headers: HeaderMap,
     OptionalJsonBody(body): OptionalJsonBody<VerificationBody>,
@@ -49,13 +50,13 @@ pub(super) async fn start_verification(
         VerificationBody { tenant_id, client_id, email: Some(email) } => {
             let request =
                 link_request(LinkRequestBody { tenant_id, client_id, email }, &login_service, &headers)?;
-            login_service.request_verification(&requester, &request).await?;
+            registration_service.request_verification(&requester, &request).await?;
         }
         VerificationBody { tenant_id: None, client_id: None, email: None }
             if headers.contains_key(header::AUTHORIZATION) =>
         {
             let bearer = bearer_of(&headers)?;
-            login_service.request_verification_by_token(&requester, bearer.expose()).await?;
+            registration_service.request_verification_by_token(&requester, bearer.expose()).await?;
         }
         VerificationBody { tenant_id, client_id, email: None } => {
             let fields = [("tenant_id", tenant_id.is_none() && client_id.is_none()), ("email", true)];
@@ -69,25 +70,28 @@ pub(super) async fn start_verification(
 
 pub(super) async fn forgot(
     State(login_service): State<LoginService>,
+    State(registration_service): State<RegistrationService>,
     Extracted(requester): Extracted<Requester>,
     headers: HeaderMap,
     JsonBody(body): JsonBody<LinkRequestBody>,
 ) -> ApiResult<(StatusCode, Json<AcceptedBody>)> {
-    login_service.request_password_reset(&requester, &link_request(body, &login_service, &headers)?).await?;
+    registration_service
+        .request_password_reset(&requester, &link_request(body, &login_service, &headers)?)
+        .await?;
     Ok(accepted())
 }
 
 /// Confirms the address for programs that ask for JSON. Browsers are sent to a page with a button, because mail
 /// scanners open links before users do.
 pub(super) async fn verify_email(
-    State(login_service): State<LoginService>,
+    State(registration_service): State<RegistrationService>,
     Extracted(requester): Extracted<Requester>,
     uri: Uri,
     headers: HeaderMap,
     Query(MailTokenQuery { token }): Query<MailTokenQuery>,
 ) -> ApiResult<TypedResponse<VerifiedEmailBody>> {
     if wants_json(&headers) {
-        login_service.verify_email(&requester, &token, &CookieTokens::default()).await?;
+        registration_service.verify_email(&requester, &token, &CookieTokens::default()).await?;
         return Ok(TypedResponse::json(StatusCode::OK, &VerifiedEmailBody { email_verified: true }));
     }
     // Only a well-formed token may go into the header. Its characters need no escaping in a URL.
@@ -109,7 +113,7 @@ fn wants_json(headers: &HeaderMap) -> bool {
 }
 
 pub(super) async fn reset(
-    State(login_service): State<LoginService>,
+    State(registration_service): State<RegistrationService>,
     State(rules): State<CookieRules>,
     Extracted(requester): Extracted<Requester>,
     headers: HeaderMap,
@@ -118,7 +122,7 @@ pub(super) async fn reset(
     let ResetPasswordBody { token, new_password, client_id } = body;
     let reset =
         PasswordReset { token, new_password, client_id, log_in: true, caller: optional_client(&headers) };
-    Ok(match login_service.reset_password(&requester, &reset).await?.login {
+    Ok(match registration_service.reset_password(&requester, &reset).await?.login {
         Some(login) => login_response(login, &rules, &headers)?,
         None => TypedResponse::other(StatusCode::NO_CONTENT),
     })

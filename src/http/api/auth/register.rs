@@ -5,7 +5,7 @@ use axum::http::{HeaderMap, StatusCode};
 use hellojohn_api::operations::accounts::{OwnAccountBody, RegisterBody, RegisteredBody};
 use hellojohn_service::audit::Requester;
 use hellojohn_service::login::LoginService;
-use hellojohn_service::registration::{FirstSession, Registration, RegistrationOutcome};
+use hellojohn_service::registration::{FirstSession, Registration, RegistrationOutcome, RegistrationService};
 use hellojohn_service::sessions::NewSession;
 
 use super::refresh_cookie::refresh_cookie_header;
@@ -18,6 +18,7 @@ use crate::server::router::TypedResponse;
 
 pub(super) async fn register(
     State(login_service): State<LoginService>,
+    State(registration_service): State<RegistrationService>,
     Extracted(requester): Extracted<Requester>,
     State(rules): State<CookieRules>,
     headers: HeaderMap,
@@ -33,9 +34,9 @@ pub(super) async fn register(
         custom: body.custom,
         first_session: FirstSession::Tokens(optional_client(&headers)),
     };
-    let registered = match login_service.register(&requester, &registration).await? {
+    let registered = match registration_service.register(&requester, &registration).await? {
         RegistrationOutcome::Made(registered) => registered,
-        RegistrationOutcome::ToldByMail => return Ok(TypedResponse::other(super::accepted())),
+        RegistrationOutcome::ReportedByMail => return Ok(TypedResponse::other(super::accepted())),
     };
     let (cookie, tokens) = match registered.started {
         Some(NewSession::Tokens(tokens)) => {

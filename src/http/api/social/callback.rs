@@ -8,8 +8,9 @@ use hellojohn_api::operations::accounts::LoginResponse;
 use hellojohn_api::operations::session::BrowserSessionBody;
 use hellojohn_api::operations::social::{CODE, ERROR, ERROR_DESCRIPTION, ISS, STATE, USER};
 use hellojohn_service::audit::Requester;
-use hellojohn_service::federation::{SocialLogin, SocialOutcome, SocialReturn, SocialTarget};
-use hellojohn_service::login::LoginService;
+use hellojohn_service::federation::{
+    FederationService, SocialLogin, SocialOutcome, SocialReturn, SocialTarget,
+};
 use hellojohn_service::oauth::{OAuthService, Params};
 use hellojohn_service::{Code, Error};
 use serde::Deserialize;
@@ -32,7 +33,7 @@ pub(super) struct ProviderPath {
 }
 
 pub(super) async fn callback(
-    State(login_service): State<LoginService>,
+    State(federation): State<FederationService>,
     State(oauth): State<OAuthService>,
     State(rules): State<CookieRules>,
     Extracted(requester): Extracted<Requester>,
@@ -55,11 +56,11 @@ pub(super) async fn callback(
         device: cookies::value_of(&headers, cookies::DEVICE),
     });
     let finished = match back {
-        Ok(back) if back.is_test() => match Box::pin(login_service.finish_test_login(&back)).await {
+        Ok(back) if back.is_test() => match Box::pin(federation.finish_test_login(&back)).await {
             Ok(tested) => return Ok(TypedResponse::other(pages::test_login_page(&headers, &tested)?)),
             Err(error) => Err(error),
         },
-        Ok(back) => login_service.finish_social_login(&requester, &back).await,
+        Ok(back) => federation.finish_social_login(&requester, &back).await,
         Err(error) => Err(error),
     };
     let login = match finished {

@@ -5,8 +5,7 @@ use axum::http::HeaderMap;
 use hellojohn_api::operations::accounts::{LoginResponse, TokensBody};
 use hellojohn_api::operations::social::CollectLoginBody;
 use hellojohn_service::audit::Requester;
-use hellojohn_service::federation::LoginCodeRequest;
-use hellojohn_service::login::LoginService;
+use hellojohn_service::federation::{FederationService, LoginCodeRequest};
 
 use super::COOKIE;
 use crate::ApiResult;
@@ -16,7 +15,7 @@ use crate::server::extract::{Extracted, JsonBody};
 use crate::server::router::TypedResponse;
 
 pub(super) async fn exchange(
-    State(login_service): State<LoginService>,
+    State(federation): State<FederationService>,
     State(rules): State<CookieRules>,
     Extracted(requester): Extracted<Requester>,
     headers: HeaderMap,
@@ -32,5 +31,5 @@ pub(super) async fn exchange(
         organization,
         device: cookies::value_of(&headers, cookies::DEVICE),
     };
-    Ok(login_response(login_service.redeem_login_code(&requester, &shown).await?, &rules, &headers)?)
+    Ok(login_response(federation.redeem_login_code(&requester, &shown).await?, &rules, &headers)?)
 }

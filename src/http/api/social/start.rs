@@ -11,8 +11,7 @@ use hellojohn_crypto::pkce::CodeChallenge;
 use hellojohn_domain::factors::mfa::LOA_TWO;
 use hellojohn_domain::login::return_to::ReturnTo;
 use hellojohn_service::audit::Requester;
-use hellojohn_service::federation::{SocialStart, SocialTarget};
-use hellojohn_service::login::LoginService;
+use hellojohn_service::federation::{FederationService, SocialStart, SocialTarget};
 use hellojohn_service::oauth::{OAuthService, PageTenant, Params};
 use hellojohn_service::{Code, Error, Result};
 
@@ -27,7 +26,7 @@ use crate::{ApiResult, pages};
 const MAX_HINT: usize = 320;
 
 pub(super) async fn start(
-    State(login_service): State<LoginService>,
+    State(federation): State<FederationService>,
     State(oauth): State<OAuthService>,
     State(rules): State<CookieRules>,
     Extracted(requester): Extracted<Requester>,
@@ -60,7 +59,7 @@ pub(super) async fn start(
         choose_account: account_choice::is_wanted(&rules, &headers, hosted.slug()),
         link_to: None,
     };
-    match login_service.start_social_login(&start).await {
+    match federation.start_social_login(&start).await {
         Ok(begun) => {
             let mut response = redirect(&begun.location)?;
             let cookie = rules.set(&rules.own_name(COOKIE), &begun.cookie, COOKIE_LIFE)?;

@@ -56,7 +56,7 @@ pub(super) async fn submit(
         }
         (Ok(()), Some("go_on"), None) => Ok("email_not_yet"),
         (Ok(()), Some("verify"), _) => {
-            state.login_service.request_own_verification(&requester, &principal).await.map(|()| "verify_sent")
+            state.registration.request_own_verification(&requester, &principal).await.map(|()| "verify_sent")
         }
         (Ok(()), ..) => Err(nothing_to_do()),
     };

@@ -102,13 +102,13 @@ async fn submit(
         (Err(error), _) => Err(error),
         (Ok(()), Some("log_out")) => {
             state.login_service.sessions().end_browser_session(&requester, &page.token).await?;
-            let (saml, session) = (state.login_service.saml(), &page.login.session);
+            let (saml, session) = (&state.saml, &page.login.session);
             let next =
                 Box::pin(saml.after_logout(&session.tenant, session.user_id, session.sid, None)).await?;
             return Ok(logged_out_page(&page, "logged_out", next.as_deref())?);
         }
         (Ok(()), Some("verify")) => {
-            state.login_service.request_own_verification(&requester, &page.principal()).await
+            state.registration.request_own_verification(&requester, &page.principal()).await
         }
         (Ok(()), Some(_) | None) => Err(nothing_to_do()),
     };

@@ -11,7 +11,7 @@ use axum::http::{HeaderMap, header};
 use axum::response::{IntoResponse as _, Response};
 use hellojohn_control::Slug;
 use hellojohn_service::Error;
-use hellojohn_service::request::FormTurn;
+use hellojohn_service::request::form_answers::FormTurn;
 use serde::{Deserialize, Serialize};
 use zeroize::Zeroizing;
 
@@ -49,10 +49,10 @@ pub(super) async fn answer_once(state: &AppState, request: Request, handler: For
     let form = Zeroizing::new([parts.uri.to_string().as_bytes(), b"\n", &bytes].concat());
     let turn = match tenant_of(state, &parts, &bytes) {
         Some((tenant, may_claim)) if is_password_login(&parts, &bytes) => {
-            state.login_service.claim_login_form(&tenant, &form, may_claim).await.ok().flatten()
+            state.repeated_forms.claim_login_form(&tenant, &form, may_claim).await.ok().flatten()
         }
         Some((tenant, may_claim)) => {
-            state.login_service.claim_form(&tenant, &form, may_claim).await.ok().flatten()
+            state.repeated_forms.claim_form(&tenant, &form, may_claim).await.ok().flatten()
         }
         None => None,
     };
@@ -63,7 +63,7 @@ pub(super) async fn answer_once(state: &AppState, request: Request, handler: For
         Some(FormTurn::First(claim)) => {
             let work = async move { keep(handler(request).await, cookies).await };
             let answered =
-                state.login_service.answer_form(claim, state.settings.http.request_timeout, work).await;
+                state.repeated_forms.answer_form(claim, state.settings.http.request_timeout, work).await;
             answered.unwrap_or_else(|error| ApiError::from(error).into_response())
         }
         Some(FormTurn::Again(kept)) => match give_again(kept.expose(), request.headers()) {

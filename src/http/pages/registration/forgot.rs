@@ -7,7 +7,7 @@ use hellojohn_service::Code;
 use hellojohn_service::audit::Requester;
 use hellojohn_service::login::LoginService;
 use hellojohn_service::oauth::Params;
-use hellojohn_service::registration::LinkRequest;
+use hellojohn_service::registration::{LinkRequest, RegistrationService};
 use minijinja::{Value, context};
 
 use crate::ApiResult;
@@ -25,7 +25,7 @@ pub(crate) async fn show(
 }
 
 pub(crate) async fn submit(
-    State(login_service): State<LoginService>,
+    State(registration_service): State<RegistrationService>,
     Extracted(requester): Extracted<Requester>,
     form_page: FormPage,
     Extracted(params): Extracted<Params>,
@@ -36,7 +36,7 @@ pub(crate) async fn submit(
         email: params.get("email").unwrap_or_default().to_owned(),
     };
     let mailed = match form_page.check(&params) {
-        Ok(()) => login_service.request_password_reset(&requester, &asked).await,
+        Ok(()) => registration_service.request_password_reset(&requester, &asked).await,
         Err(error) => Err(error),
     };
     let form_page = form_page.with_typed_address(&params);

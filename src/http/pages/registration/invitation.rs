@@ -5,9 +5,9 @@ use axum::response::Response;
 use hellojohn_crypto::opaque_token::OpaqueToken;
 use hellojohn_domain::login::first_factor::FirstFactor;
 use hellojohn_service::audit::Requester;
-use hellojohn_service::login::{LoginService, ResetToken};
+use hellojohn_service::login::LoginService;
 use hellojohn_service::oauth::Params;
-use hellojohn_service::registration::InvitationOffer;
+use hellojohn_service::registration::{InvitationOffer, RegistrationService, ResetToken};
 use hellojohn_service::{Code, Result};
 use minijinja::context;
 use url::form_urlencoded::Serializer;
@@ -52,13 +52,15 @@ impl<'a> InvitationPage<'a> {
     pub(crate) async fn show(
         &self,
         login_service: &LoginService,
+        registration_service: &RegistrationService,
         status: StatusCode,
         alert: &str,
     ) -> Result<Response> {
         let Self { form_page, token, account, action } = self;
         let FormPage { request: visit, tenant } = form_page;
-        let InvitationOffer { methods, passkey_options } =
-            login_service.invitation_offer(account, &form_page.entry(), visit.form_cookie.cookie()).await?;
+        let InvitationOffer { methods, passkey_options } = registration_service
+            .invitation_offer(account, &form_page.entry(), visit.form_cookie.cookie())
+            .await?;
         let names: Vec<String> = methods.iter().map(|method| method.name().to_owned()).collect();
         let mut offers = visit.oauth.login_methods_for(tenant, None, &names);
         offers.retain(|offer| methods.contains(&FirstFactor::Provider(offer.name.clone())));
@@ -93,6 +95,7 @@ impl<'a> InvitationPage<'a> {
     pub(super) async fn take_passkey(
         mut self,
         login_service: &LoginService,
+        registration_service: &RegistrationService,
         requester: &Requester,
         params: &Params,
     ) -> Result<Response> {
@@ -103,7 +106,7 @@ impl<'a> InvitationPage<'a> {
             (Ok(()), None) => Err(Code::InvalidMfaCode.into()),
             (Ok(()), Some(proof)) => {
                 let (place, token) = (form_page.entry(), self.token.secret());
-                login_service.accept_invitation_with_passkey(requester, &place, token, &proof).await
+                registration_service.accept_invitation_with_passkey(requester, &place, token, &proof).await
             }
         };
         let error = match reached {
@@ -117,6 +120,6 @@ impl<'a> InvitationPage<'a> {
         };
         let Some((status, alert)) = told else { return Err(error) };
         let alert = alert_text(form_page.request.language, alert, Some(&error));
-        self.show(login_service, status, &alert).await
+        self.show(login_service, registration_service, status, &alert).await
     }
 }

@@ -8,7 +8,7 @@ use hellojohn_domain::login::return_to::ReturnTo;
 use hellojohn_service::audit::Requester;
 use hellojohn_service::login::LoginService;
 use hellojohn_service::oauth::Params;
-use hellojohn_service::registration::JoinRegistration;
+use hellojohn_service::registration::{JoinRegistration, RegistrationService};
 use hellojohn_service::sessions::BrowserUser;
 use hellojohn_service::sources::linker::StrangerCleanup;
 use hellojohn_service::{Code, Result};
@@ -28,18 +28,29 @@ const LOG_IN_AGAIN: &str = "join_log_in_again";
 
 pub(crate) async fn show(
     State(login_service): State<LoginService>,
+    State(registration_service): State<RegistrationService>,
     PathTenant(below): PathTenant,
     visit: PageRequest,
     Query(MailedLinkQuery { token }): Query<MailedLinkQuery>,
 ) -> ApiResult<Response> {
     Ok(match token.and_then(|token| mailed_link::parse_token(below.as_ref(), &token)) {
-        Some(token) => Box::pin(offer(&login_service, visit.for_tenant(token.tenant()), &token, None)).await,
+        Some(token) => {
+            Box::pin(offer(
+                &login_service,
+                &registration_service,
+                visit.for_tenant(token.tenant()),
+                &token,
+                None,
+            ))
+            .await
+        }
         None => dead_link_page(&visit),
     }?)
 }
 
 pub(crate) async fn submit(
     State(login_service): State<LoginService>,
+    State(registration_service): State<RegistrationService>,
     Extracted(requester): Extracted<Requester>,
     PathTenant(below): PathTenant,
     visit: PageRequest,
@@ -49,7 +60,16 @@ pub(crate) async fn submit(
         return Ok(dead_link_page(&visit)?);
     };
     let visit = visit.for_tenant(token.tenant());
-    let error = match Box::pin(join(&login_service, &requester, &visit, &token, &params)).await {
+    let error = match Box::pin(join(
+        &login_service,
+        &registration_service,
+        &requester,
+        &visit,
+        &token,
+        &params,
+    ))
+    .await
+    {
         Ok(next) => return Ok(next),
         Err(error) => error,
     };
@@ -60,24 +80,25 @@ pub(crate) async fn submit(
         Code::CsrfRefused | Code::Forbidden | Code::InvalidMailToken => "form_expired",
         _ => return Err(error.into()),
     };
-    Ok(Box::pin(offer(&login_service, visit, &token, Some(alert))).await?)
+    Ok(Box::pin(offer(&login_service, &registration_service, visit, &token, Some(alert))).await?)
 }
 
 /// Returns the way to the next page.
 async fn join(
     login_service: &LoginService,
+    registration_service: &RegistrationService,
     requester: &Requester,
     visit: &PageRequest,
     token: &OpaqueToken,
     params: &Params,
 ) -> Result<Response> {
     if params.get("do") == Some("register") {
-        Box::pin(login_service.join_organization_as_new_user(requester, token.secret())).await?;
+        Box::pin(registration_service.join_organization_as_new_user(requester, token.secret())).await?;
         return redirect(&choice_of_login_method(visit, token));
     }
     let (session, login) = find_login(login_service, visit, token).await?.ok_or(Code::Forbidden)?;
     check_session_form(visit, params, &session)?;
-    let client = Box::pin(login_service.join_organization(requester, token.secret(), &login)).await?;
+    let client = Box::pin(registration_service.join_organization(requester, token.secret(), &login)).await?;
     let hosted = visit.oauth.find_page_tenant(&visit.tenant_hint(), client.as_ref())?;
     let Some(url) = visit.oauth.end_of_invitation(&hosted) else {
         return redirect(&visit.link_to("account/organization"));
@@ -103,11 +124,12 @@ async fn find_login(
 
 async fn offer(
     login_service: &LoginService,
+    registration_service: &RegistrationService,
     visit: PageRequest,
     token: &OpaqueToken,
     alert: Option<&str>,
 ) -> Result<Response> {
-    let offer = match login_service.read_join_offer(token.secret()).await {
+    let offer = match registration_service.read_join_offer(token.secret()).await {
         Err(error) if error.code() == Code::InvalidMailToken => return dead_link_page(&visit),
         found => found?,
     };
@@ -116,7 +138,9 @@ async fn offer(
     let session =
         login.filter(|(_, login)| login.user.email.key() == offer.email.key() && alert != Some(LOG_IN_AGAIN));
     let cleanup = match &session {
-        Some((_, login)) => Box::pin(login_service.foresee_join_cleanup(token.secret(), login)).await?,
+        Some((_, login)) => {
+            Box::pin(registration_service.foresee_join_cleanup(token.secret(), login)).await?
+        }
         None => StrangerCleanup::None,
     };
     let (visit, here) = (visit.with_hint(Some(offer.email.as_str())), mailed_link::address_of(token));

@@ -8,7 +8,7 @@ use hellojohn_service::accounts::attributes::WritableAttributes;
 use hellojohn_service::audit::Requester;
 use hellojohn_service::login::LoginService;
 use hellojohn_service::oauth::Params;
-use hellojohn_service::registration::{FirstSession, Registration, RegistrationOutcome};
+use hellojohn_service::registration::{FirstSession, Registration, RegistrationOutcome, RegistrationService};
 use hellojohn_service::sessions::NewSession;
 use hellojohn_service::{Code, Error, FieldError, Payload, Result};
 use hellojohn_texts::text;
@@ -37,6 +37,7 @@ pub(crate) async fn show(
 
 pub(crate) async fn submit(
     State(login_service): State<LoginService>,
+    State(registration_service): State<RegistrationService>,
     Extracted(requester): Extracted<Requester>,
     form_page: FormPage,
     Extracted(params): Extracted<Params>,
@@ -44,7 +45,7 @@ pub(crate) async fn submit(
     let form_page = FormPage { request: form_page.request.begin_anew(&requester), ..form_page };
     let registration = registration(&form_page, &params)?;
     let registered = match form_page.check(&params).and_then(|()| check_name(&params)) {
-        Ok(()) => login_service.register(&requester, &registration).await,
+        Ok(()) => registration_service.register(&requester, &registration).await,
         Err(error) => Err(error),
     };
     let shown = match registered {
@@ -54,7 +55,7 @@ pub(crate) async fn submit(
                 Err(Error::internal("a page has made an account without a session of the browser"))
             }
         },
-        Ok(RegistrationOutcome::ToldByMail) => {
+        Ok(RegistrationOutcome::ReportedByMail) => {
             form_page.with_typed_address(&params).show_mailed("register", "inbox_text")
         }
         Err(error) if error.code() == Code::TermsRequired => login::go_to_terms(&form_page, error),

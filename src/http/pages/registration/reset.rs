@@ -7,7 +7,7 @@ use hellojohn_crypto::opaque_token::OpaqueToken;
 use hellojohn_service::audit::Requester;
 use hellojohn_service::login::{LoginOutcome, LoginService};
 use hellojohn_service::oauth::Params;
-use hellojohn_service::registration::{CompletedReset, PasswordReset};
+use hellojohn_service::registration::{CompletedReset, PasswordReset, RegistrationService};
 use hellojohn_service::sessions::NewSession;
 use hellojohn_service::{Code, FieldError, Payload, Result};
 use hellojohn_texts::text;
@@ -28,19 +28,23 @@ const NEW: &str = "forgot";
 
 pub(crate) async fn show(
     State(login_service): State<LoginService>,
+    State(registration_service): State<RegistrationService>,
     Extracted(requester): Extracted<Requester>,
     PathTenant(below): PathTenant,
     visit: PageRequest,
     Query(MailedLinkQuery { token }): Query<MailedLinkQuery>,
 ) -> ApiResult<Response> {
     Ok(match token.and_then(|token| mailed_link::parse_token(below.as_ref(), &token)) {
-        Some(token) => Box::pin(form(&login_service, &requester, visit, &token, &[])).await,
+        Some(token) => {
+            Box::pin(form(&login_service, &registration_service, &requester, visit, &token, &[])).await
+        }
         None => invalid_link_page(visit, None, NEW),
     }?)
 }
 
 pub(crate) async fn set(
     State(login_service): State<LoginService>,
+    State(registration_service): State<RegistrationService>,
     Extracted(requester): Extracted<Requester>,
     PathTenant(below): PathTenant,
     visit: PageRequest,
@@ -51,10 +55,10 @@ pub(crate) async fn set(
         return Ok(invalid_link_page(visit, None, NEW)?);
     };
     if params.get("passkey").is_some() {
-        return Ok(match login_service.check_reset_token(&requester, &text_of_token).await {
+        return Ok(match registration_service.check_reset_token(&requester, &text_of_token).await {
             Ok(account) => {
                 let page = InvitationPage::new(visit, &token, &account)?;
-                Box::pin(page.take_passkey(&login_service, &requester, &params)).await
+                Box::pin(page.take_passkey(&login_service, &registration_service, &requester, &params)).await
             }
             Err(error) if error.code() == Code::InvalidMailToken => {
                 invalid_link_page(visit, Some(&token), NEW)
@@ -65,7 +69,7 @@ pub(crate) async fn set(
     let new_password = required_field(&params, "new_password")?;
     let reset =
         PasswordReset { token: text_of_token, new_password, client_id: None, log_in: false, caller: None };
-    let shown = match login_service.reset_password(&requester, &reset).await {
+    let shown = match registration_service.reset_password(&requester, &reset).await {
         Ok(CompletedReset { account, .. }) => {
             let visit = if account.is_newcomer {
                 InvitationPage::new(visit, &token, &account)?.form_page.request
@@ -87,7 +91,9 @@ pub(crate) async fn set(
         }
         Err(error) if error.code() == Code::InvalidMailToken => invalid_link_page(visit, Some(&token), NEW),
         Err(error) => match error.payload() {
-            Payload::Fields(wrong) => Box::pin(form(&login_service, &requester, visit, &token, wrong)).await,
+            Payload::Fields(wrong) => {
+                Box::pin(form(&login_service, &registration_service, &requester, visit, &token, wrong)).await
+            }
             _ => Err(error),
         },
     };
@@ -126,12 +132,13 @@ fn done(
 
 async fn form(
     login_service: &LoginService,
+    registration_service: &RegistrationService,
     requester: &Requester,
     visit: PageRequest,
     token: &OpaqueToken,
     wrong: &[FieldError],
 ) -> Result<Response> {
-    let account = match login_service.check_reset_token(requester, token.secret()).await {
+    let account = match registration_service.check_reset_token(requester, token.secret()).await {
         Err(error) if error.code() == Code::InvalidMailToken => {
             return invalid_link_page(visit, Some(token), NEW);
         }
@@ -140,11 +147,11 @@ async fn form(
     };
     let status = if wrong.is_empty() { StatusCode::OK } else { StatusCode::UNPROCESSABLE_ENTITY };
     if let Some(account) =
-        account.as_ref().filter(|account| login_service.is_invitation(token.tenant(), account))
+        account.as_ref().filter(|account| registration_service.is_invitation(token.tenant(), account))
     {
         let page = InvitationPage::new(visit, token, account)?;
         let alert = describe_password_errors(page.form_page.request.language, wrong);
-        return page.show(login_service, status, &alert).await;
+        return page.show(login_service, registration_service, status, &alert).await;
     }
     let (action, here) = (visit.link_to("reset"), mailed_link::address_of(token));
     let locale = account.as_ref().and_then(|account| account.locale.as_deref());

@@ -4,8 +4,8 @@ use axum::extract::State;
 use axum::response::Response;
 use hellojohn_service::Code;
 use hellojohn_service::audit::Requester;
-use hellojohn_service::login::LoginService;
 use hellojohn_service::oauth::Params;
+use hellojohn_service::registration::RegistrationService;
 use hellojohn_texts::text;
 use minijinja::context;
 
@@ -34,7 +34,7 @@ pub(crate) async fn show(
 }
 
 pub(crate) async fn confirm(
-    State(login_service): State<LoginService>,
+    State(registration_service): State<RegistrationService>,
     Extracted(requester): Extracted<Requester>,
     PathTenant(below): PathTenant,
     visit: PageRequest,
@@ -44,7 +44,7 @@ pub(crate) async fn confirm(
     let Some(token) = mailed_link::parse_token(below.as_ref(), &sent) else {
         return Ok(invalid_link_page(visit, None, NEW)?);
     };
-    let shown = match login_service.verify_email(&requester, &sent, &visit.sessions()).await {
+    let shown = match registration_service.verify_email(&requester, &sent, &visit.sessions()).await {
         Ok(()) => {
             let visit = visit.on_kept_way(token.tenant(), None);
             let (language, hosted) = (visit.language, visit.find_tenant().ok());

@@ -17,7 +17,8 @@ use hellojohn_domain::login::first_factor::FirstFactor;
 use hellojohn_domain::roles::role::Role;
 use hellojohn_store::RequestScope;
 
-pub(crate) use self::route::{DirectoryRoute, is_of_directory};
+pub(super) use self::route::DirectoryRoute;
+pub(crate) use self::route::is_of_directory;
 use super::sequence::{LoginOutcome, SecondFactorInput, VerifiedLogin};
 use super::{Credentials, LoginService, parse_password};
 use crate::audit::{AccountEvent, AuditedError, AuditedResult, Requester};

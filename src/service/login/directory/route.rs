@@ -80,7 +80,7 @@ fn route_by_domain(tenant: &Tenant, typed: &str) -> Option<DirectoryRoute> {
 }
 
 /// Whether the address lies in a domain of a directory that is switched on.
-pub(in crate::login) fn is_of_directory(tenant: &Tenant, email: &Email) -> bool {
+pub(crate) fn is_of_directory(tenant: &Tenant, email: &Email) -> bool {
     tenant
         .settings
         .directories
