@@ -2,7 +2,7 @@
 //!
 //! The account's row is locked from the look-up to the commit. Of parallel redemptions only one finds the code
 //! unused, and a concurrent logout also ends the tokens that this one issues. Every invalid code gives the same
-//! error. `unlocked_exchange` is tried first, and serves the common case.
+//! error. `batched_exchange` is tried first, and serves the common case.
 
 use std::net::IpAddr;
 
@@ -17,8 +17,9 @@ use hellojohn_domain::sessions::refresh_token::{FamilyGrant, FamilyId, Revocatio
 use hellojohn_store::UnitOfWork;
 use hellojohn_store::pg::oauth::codes::locked_redemption::LockedCode;
 
+use super::code_refusal::{CodeRefusal, invalid_code};
 use crate::access::{
-    AccessPoint, AccessRefusal, AccessRequest, AllowedGrant, FactSource, Grant, GrantWidening, check_status,
+    AccessPoint, AccessRequest, AllowedGrant, FactSource, Grant, GrantWidening, check_status,
 };
 use crate::audit::{AccountAction, AccountEvent, AuditOutcome, Requester};
 use crate::oauth::authorize::request::{may_not_use, missing_parameter};
@@ -28,7 +29,7 @@ use crate::request::login_target::TenantClient;
 use crate::request::presenter::SentDpop;
 use crate::sessions::start::NewTokenFamily;
 use crate::tokens::TokenSet;
-use crate::{Code, Error, Result};
+use crate::{Error, Result};
 
 /// What a valid code grants at its redemption.
 pub(super) struct CodeGrant {
@@ -67,11 +68,6 @@ pub(crate) enum CodeRedemption {
     Trial,
 }
 
-/// The reason for refusing a code that was redeemed before.
-const USED: &str = "used before";
-const OF_SITE: &str = "a protected site's";
-const OF_ANOTHER_KEY: &str = "another DPoP key's";
-
 impl OAuthService {
     /// Issues the tokens for a code.
     ///
@@ -88,9 +84,10 @@ impl OAuthService {
         let text = params.get("code").ok_or_else(|| {
             missing_parameter("code", "the application must send the one that it was given")
         })?;
-        let token = OpaqueToken::parse_of(TokenKind::Code, text).map_err(|_| invalid_code("malformed"))?;
+        let token =
+            OpaqueToken::parse_of(TokenKind::Code, text).map_err(|_| invalid_code(CodeRefusal::Malformed))?;
         if *token.tenant() != entry.tenant.slug {
-            return Err(invalid_code("another tenant's"));
+            return Err(invalid_code(CodeRefusal::OfAnotherTenant));
         }
         if !client.grant_types.contains(&GrantType::AuthorizationCode) {
             return Err(may_not_use("authorization_code"));
@@ -125,7 +122,11 @@ impl OAuthService {
         let TenantClient { entry, client, .. } = tenant_client;
         let mut work = self.0.stores.begin(&entry.tenant).await?;
         work.read_roles_with_lock(client.access.is_some());
-        let locked = work.authorization_codes().lock(&hash).await?.ok_or_else(|| invalid_code("unknown"))?;
+        let locked = work
+            .authorization_codes()
+            .lock(&hash)
+            .await?
+            .ok_or_else(|| invalid_code(CodeRefusal::Unknown))?;
         let LockedCode { code, user, .. } = &*locked;
         let now = self.0.clock.now();
         check_redeemer(tenant_client, code, redemption, &requester.dpop, now)?;
@@ -139,7 +140,7 @@ impl OAuthService {
                 Err(why) => {
                     // A code with wrong parameters may have been stolen, so it is spent.
                     work.authorization_codes().use_up(&hash, None, now)?;
-                    let event = AccountEvent { outcome: AuditOutcome::Refused(why), ..event };
+                    let event = AccountEvent { outcome: AuditOutcome::Refused(why.as_str()), ..event };
                     self.0.stores.commit_with_audit(work, &[event]).await?;
                     return Err(invalid_code(why));
                 }
@@ -168,15 +169,15 @@ impl OAuthService {
         yielded: Option<FamilyId>,
         now: Timestamp,
     ) -> Result<Error> {
-        let Some(family) = yielded else { return Ok(invalid_code(USED)) };
+        let Some(family) = yielded else { return Ok(invalid_code(CodeRefusal::Used)) };
         if !work.refresh_tokens().revoke_family(family, now, RevocationReason::Reuse).await? {
-            return Ok(invalid_code(USED));
+            return Ok(invalid_code(CodeRefusal::Used));
         }
         let outcome = AuditOutcome::Refused("used_before");
         let event =
             AccountEvent { action: AccountAction::CodeReuse, outcome, target: Some(family.0), ..*event };
         self.0.stores.commit_with_audit(work, &[event]).await?;
-        Ok(invalid_code(USED))
+        Ok(invalid_code(CodeRefusal::Used))
     }
 
     /// Checks the policy of the authorization endpoint again, because it may have changed since.
@@ -188,7 +189,7 @@ impl OAuthService {
         params: &Params,
         ip: IpAddr,
         now: Timestamp,
-    ) -> Result<std::result::Result<CodeGrant, &'static str>> {
+    ) -> Result<std::result::Result<CodeGrant, CodeRefusal>> {
         let LockedCode { code, user, .. } = locked;
         if let Err(why) = check_usable(&tenant_client.client, locked, params, now) {
             return Ok(Err(why));
@@ -201,12 +202,12 @@ impl OAuthService {
                 live.map(|family| (Grant::of_family(&family, &[]), None))
             }
         };
-        let Some((parent, browser_session)) = authenticated else { return Ok(Err("session_over")) };
+        let Some((parent, browser_session)) = authenticated else { return Ok(Err(CodeRefusal::SessionOver)) };
         let request = self.exchange_request(tenant_client, locked, parent, ip, now);
         let verdict = self.0.access.check(FactSource::Work(work), request).await?;
         Ok(verdict
             .map(|allowed| CodeGrant { grant: allowed.grant, browser_session })
-            .map_err(AccessRefusal::audit_reason))
+            .map_err(CodeRefusal::Access))
     }
 
     /// `parent` is the grant of the session in which the code was issued.
@@ -256,19 +257,19 @@ pub(super) fn check_redeemer(
     now: Timestamp,
 ) -> Result<()> {
     if code.client.uuid != client.id {
-        return Err(invalid_code("another client's"));
+        return Err(invalid_code(CodeRefusal::OfAnotherClient));
     }
     // A script of one site can read such a code, and its token would open the client's other sites.
     if redemption != CodeRedemption::Site
         && client.proxy.as_ref().is_some_and(|proxy| proxy.is_callback(&code.redirect_uri))
     {
-        return Err(invalid_code(OF_SITE));
+        return Err(invalid_code(CodeRefusal::OfSite));
     }
     // Without the key, a stolen code can neither be spent nor end the session that it has started.
     if let Some(jkt) = &code.dpop_jkt
         && ProvenKey::of_request(dpop, view, entry, now)?.jkt != *jkt
     {
-        return Err(invalid_code(OF_ANOTHER_KEY));
+        return Err(invalid_code(CodeRefusal::OfAnotherKey));
     }
     Ok(())
 }
@@ -279,15 +280,15 @@ pub(super) fn check_usable(
     locked: &LockedCode,
     params: &Params,
     now: Timestamp,
-) -> std::result::Result<(), &'static str> {
+) -> std::result::Result<(), CodeRefusal> {
     let LockedCode { code, user, .. } = locked;
     if now >= code.expires_at {
-        return Err("expired");
+        return Err(CodeRefusal::Expired);
     }
     check_parameters(client, code, params)?;
-    check_status(user).map_err(AccessRefusal::audit_reason)?;
+    check_status(user).map_err(CodeRefusal::Access)?;
     if locked.consent_revoked_at.is_some_and(|revoked| revoked >= code.created_at) {
-        return Err("consent_revoked");
+        return Err(CodeRefusal::ConsentRevoked);
     }
     Ok(())
 }
@@ -303,63 +304,24 @@ fn check_parameters(
     client: &Client,
     code: &AuthorizationCode,
     params: &Params,
-) -> std::result::Result<(), &'static str> {
+) -> std::result::Result<(), CodeRefusal> {
     // A device has no redirect URI, and needs no PKCE.
     if code.challenge.is_none() && params.get("grant_type") == Some(DEVICE_GRANT) {
         return Ok(());
     }
     match params.get("redirect_uri") {
-        Some(uri) if uri != code.redirect_uri => return Err("redirect_uri_mismatch"),
-        None if code.redirect_uri_sent => return Err("redirect_uri_missing"),
+        Some(uri) if uri != code.redirect_uri => return Err(CodeRefusal::RedirectUriMismatch),
+        None if code.redirect_uri_sent => return Err(CodeRefusal::RedirectUriMissing),
         Some(_) | None => {}
     }
     match (code.challenge, params.get("code_verifier")) {
         // The client needs PKCE since the code was issued, for example because it became public.
-        (None, None) if client.require_pkce => Err("challenge_missing"),
+        (None, None) if client.require_pkce => Err(CodeRefusal::ChallengeMissing),
         (None, None) => Ok(()),
         // A verifier without a challenge is a sign of an injected code (RFC 9700 §4.8.2).
-        (None, Some(_)) => Err("verifier_without_challenge"),
-        (Some(_), None) => Err("verifier_missing"),
+        (None, Some(_)) => Err(CodeRefusal::VerifierWithoutChallenge),
+        (Some(_), None) => Err(CodeRefusal::VerifierMissing),
         (Some(challenge), Some(verifier)) if CodeChallenge(challenge).is_met_by(verifier) => Ok(()),
-        (Some(_), Some(_)) => Err("verifier_mismatch"),
-    }
-}
-
-/// The client may know what is wrong with its own request. Reasons that concern the user are not told.
-fn invalid_code(why: &'static str) -> Error {
-    let error = Error::new(Code::InvalidGrant).context(why);
-    match why {
-        "expired" => {
-            error.detail("the code has expired: it is good for a minute, and the user can log in again")
-        }
-        USED => error.detail("the code was used before: each is good once, and the user can log in again"),
-        OF_SITE => error.detail("only forward auth redeems this code: use another redirect_uri"),
-        OF_ANOTHER_KEY => {
-            error.detail("the DPoP proof has another key than dpop_jkt of the login: use one key for both")
-        }
-        // One text for all of them, so it does not tell which codes exist.
-        "unknown" | "malformed" | "another client's" | "another tenant's" => error.detail(
-            "this client was given no such code: compare client_id and tenant with those of the login",
-        ),
-        "redirect_uri_mismatch" => {
-            error.detail("redirect_uri differs from the one at the login: the application must send the same")
-        }
-        "redirect_uri_missing" => {
-            error.detail("redirect_uri is missing: the application must send the one of the login")
-        }
-        "verifier_missing" => error.detail(
-            "code_verifier is missing: the login had a code_challenge, so the application must send it",
-        ),
-        "verifier_mismatch" => error
-            .detail("code_verifier does not fit the code_challenge: the application has mixed up two logins"),
-        "verifier_without_challenge" => error.detail(
-            "code_verifier was sent, but the authorization request had no code_challenge: \
-                 the application must send both or neither",
-        ),
-        "challenge_missing" => error.detail(
-            "the authorization request had no code_challenge, and this client needs one by now: \
-             switch on PKCE with the method S256 in the application",
-        ),
-        _ => error.detail("the code is not valid any more: let the user log in again"),
+        (Some(_), Some(_)) => Err(CodeRefusal::VerifierMismatch),
     }
 }

@@ -2,6 +2,7 @@
 
 mod batched_exchange;
 mod client_credentials;
+mod code_refusal;
 pub(super) mod device;
 pub(super) mod exchange_code;
 mod password_grant;
