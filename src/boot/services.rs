@@ -347,7 +347,7 @@ impl Services {
             factors: factors.clone(),
             codes,
             passkeys,
-            social,
+            social: Arc::clone(&social),
             access: access.clone(),
             plane: plane.clone(),
             stores: stores.clone(),
@@ -399,7 +399,7 @@ impl Services {
             plane: plane.clone(),
             stores: stores.clone(),
             mails: mails.clone(),
-            hashes,
+            hashes: Arc::clone(&hashes),
             tokens: Arc::clone(&tokens),
             settings,
             clock: Arc::clone(&clock),
@@ -416,6 +416,9 @@ impl Services {
             access: access.clone(),
             authenticator: authenticator.clone(),
             tokens: Arc::clone(&tokens),
+            social,
+            hashes,
+            limits: limits.clone(),
             settings: OAuthSettings::new(&config),
             marker,
             proxy_sealer: StateSealer::new(&config.keys.secretbox_keys(), b"hellojohn/forward-auth/v1")?,
@@ -454,8 +457,15 @@ impl Services {
             lost_time,
         };
         let leaving = process.leaving.clone();
-        let health =
-            HealthService::new(plane.clone(), pools, keys, limits.clone(), watches.clone(), sealing, leaving);
+        let health = HealthService::new(
+            plane.clone(),
+            pools,
+            keys,
+            limits.clone(),
+            watches.clone(),
+            sealing.clone(),
+            leaving,
+        );
         let schema = health.schema();
         let edge_settings = EdgeSettings::from_config(&config);
         let redirects = edge_settings.redirects.clone();
@@ -485,7 +495,7 @@ impl Services {
         let places = make_room_for_listeners(config.http.max_event_listeners);
         let listeners =
             ListenerHub::new(events.clone(), authenticator.clone(), places, process.leaving.clone());
-        let console = ConsoleService::new(tickets, login_service.clone(), access, stores.clone());
+        let console = ConsoleService::new(tickets, login_service.clone(), access, stores.clone(), sealing);
         let authorizer = Arc::new(ApiAuthorizer { authenticator, console: console.clone() });
         let edge_with = |origins, domains: Option<_>, forwards| {
             Edge::new(EdgeParts {

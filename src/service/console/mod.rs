@@ -21,6 +21,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 pub use domain_check::DomainCheck;
+use hellojohn_cluster::Sealing;
 use hellojohn_control::{Slug, Timestamp};
 use hellojohn_crypto::pkce::CodeChallenge;
 use hellojohn_crypto::secret::SecretString;
@@ -69,6 +70,8 @@ pub struct ConsoleService {
     login: LoginService,
     access: AccessPolicy,
     stores: UserStores,
+    /// Opens the tokens of setup links.
+    sealing: Sealing,
     /// Links that were used, until they end. Links from before `started_at` may have been, too.
     used_links: Arc<Mutex<HashMap<Uuid, Timestamp>>>,
     started_at: Timestamp,
@@ -81,8 +84,9 @@ impl ConsoleService {
         login: LoginService,
         access: AccessPolicy,
         stores: UserStores,
+        sealing: Sealing,
     ) -> Self {
-        Self { tickets, login, access, started_at: stores.now(), stores, used_links: Arc::default() }
+        Self { tickets, login, access, started_at: stores.now(), stores, sealing, used_links: Arc::default() }
     }
 
     /// Whether the login is recent, and showed every factor that the account has.

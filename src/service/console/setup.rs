@@ -182,8 +182,7 @@ impl ConsoleService {
         let settings = &entry.tenant.settings;
         let with_token = settings.setup_links.with_token(token, |name, link| {
             let sealed = link.token.as_ref()?;
-            let own =
-                self.login.0.sealing.open_setting(tenant, SecretField::SetupToken(name), sealed).ok()?;
+            let own = self.sealing.open_setting(tenant, SecretField::SetupToken(name), sealed).ok()?;
             Some(own.expose().to_owned())
         });
         let found = with_token.into_iter().find(|(_, link)| {

@@ -49,6 +49,7 @@ use hellojohn_cluster::ControlPlane;
 use hellojohn_config::Config;
 use hellojohn_connectors::providers::ClientMetadataCache;
 use hellojohn_crypto::CipherFailure;
+use hellojohn_crypto::hash_pool::HashPool;
 use hellojohn_crypto::master_keys::MasterKeys;
 use hellojohn_crypto::sealed_state::StateSealer;
 use hellojohn_crypto::secret::SecretString;
@@ -69,8 +70,10 @@ use super::login::LoginService;
 use super::tokens::TokenIssuer;
 use super::user_store::UserStores;
 use crate::access::AccessPolicy;
+use crate::request::limits::RateLimiter;
 use crate::saml::SamlService;
 use crate::sessions::Sessions;
+use crate::sources::providers::SocialLogins;
 use crate::tokens::authenticator::Authenticator;
 
 /// Settings of the OAuth endpoints.
@@ -80,6 +83,8 @@ pub struct OAuthSettings {
     pub allow_bearer_session: bool,
     /// `INTROSPECT_BASIC_USER` and `INTROSPECT_BASIC_PASS`.
     pub introspector: Option<(String, SecretString)>,
+    /// The installation's URL.
+    pub public_url: String,
 }
 
 impl OAuthSettings {
@@ -90,6 +95,7 @@ impl OAuthSettings {
         Self {
             allow_bearer_session: oauth.allow_bearer_session,
             introspector: oauth.introspect_basic_user.clone().zip(password),
+            public_url: config.server.public_url.as_str().to_owned(),
         }
     }
 }
@@ -117,6 +123,12 @@ pub struct OAuthParts {
     pub authenticator: Authenticator,
     /// Makes tokens.
     pub tokens: Arc<TokenIssuer>,
+    /// Fetches the keys of the issuers of workloads.
+    pub social: Arc<SocialLogins>,
+    /// Hashes short secrets.
+    pub hashes: Arc<HashPool>,
+    /// Rate limits.
+    pub limits: RateLimiter,
     /// From the configuration.
     pub settings: OAuthSettings,
     /// Signs the time at which an authorization request began.

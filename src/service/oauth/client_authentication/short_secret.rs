@@ -72,15 +72,15 @@ impl OAuthService {
         if includes(&proven, &fast) {
             return Ok(true);
         }
-        let (slug, login) = (&entry.tenant.slug, &self.0.login_service.0);
+        let slug = &entry.tenant.slug;
         let guess = async {
             let slow =
-                login.hashes.hash_short_secret(slug, client.client_id.as_str(), secret.clone()).await?;
+                self.0.hashes.hash_short_secret(slug, client.client_id.as_str(), secret.clone()).await?;
             // With this code the guess stays counted.
             if includes(&stored, &slow) { Ok(slow) } else { Err(Error::new(Code::InvalidCredentials)) }
         };
         let account = Some(LimitedAccount::Client(slug, &client.client_id));
-        match login.limits.count_guess(LimitedAction::ClientSecret, ip, account, guess).await {
+        match self.0.limits.count_guess(LimitedAction::ClientSecret, ip, account, guess).await {
             Ok(slow) => {
                 self.0.proven_secrets.remember(slug, slow, ip, fast);
                 Ok(true)

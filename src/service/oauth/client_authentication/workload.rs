@@ -50,7 +50,7 @@ impl OAuthService {
 
     /// The names of the tenant's issuers that have pasted keys, although this node can fetch their keys.
     pub async fn find_discoverable_issuers(&self, tenant: &Tenant) -> Vec<String> {
-        let client = &self.0.login_service.0.social.client;
+        let client = &self.0.social.client;
         let mut probes = Vec::new();
         for (name, issuer) in &tenant.settings.workload_issuers {
             if issuer.jwks.is_some() && issuer.may_publish_keys() {
@@ -72,7 +72,7 @@ impl OAuthService {
         if let Some(pasted) = &issuer.jwks {
             return Ok(Arc::new(IssuerKeys::pasted(pasted)));
         }
-        let client = &self.0.login_service.0.social.client;
+        let client = &self.0.social.client;
         let error = match Box::pin(client.workload_keys(tenant, issuer, useless)).await {
             Ok(keys) => return Ok(keys),
             Err(error) => error,

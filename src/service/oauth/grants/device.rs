@@ -77,7 +77,7 @@ impl OAuthService {
         let (tenant, rng) = (&tenant_client.entry.tenant, self.0.rng.as_ref());
         let user_code = UserCode::generate(rng);
         let parameters = authorization_query(&tenant_client, params, &user_code)?;
-        self.0.login_service.0.limits.count_action(LimitedAction::Device, requester.ip, None).await?;
+        self.0.limits.count_action(LimitedAction::Device, requester.ip, None).await?;
         let device_code = OpaqueToken::generate_of(TokenKind::DeviceCode, rng, &tenant.slug);
         let now = self.0.clock.now();
         let request = DeviceRequest {
@@ -113,7 +113,7 @@ impl OAuthService {
         tenant: &Tenant,
         typed: &str,
     ) -> Result<String> {
-        let (user_code, limits) = (UserCode::from_typed(typed), &self.0.login_service.0.limits);
+        let (user_code, limits) = (UserCode::from_typed(typed), &self.0.limits);
         let look_up = Box::pin(self.find_unanswered(tenant, &user_code));
         let request = limits.count_guess(LimitedAction::Device, requester.ip, None, look_up).await?;
         let query = format!("{}&{USER_CODE_PARAM}={}", request.parameters, user_code.expose());
@@ -145,7 +145,7 @@ impl OAuthService {
     }
 
     fn device_page_url(&self, tenant: &Tenant) -> String {
-        format!("{}/t/{}/device", tenant.public_url(&self.0.login_service.0.settings.public_url), tenant.slug)
+        format!("{}/t/{}/device", tenant.public_url(&self.0.settings.public_url), tenant.slug)
     }
 
     /// Answers the poll of a device (RFC 8628 §3.4).
