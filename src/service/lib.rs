@@ -24,6 +24,7 @@ pub mod request;
 pub mod roles;
 pub mod saml;
 pub mod sessions;
+pub mod settings;
 pub mod sources;
 pub mod tokens;
 pub mod user_store;

@@ -29,7 +29,7 @@ use hellojohn_domain::accounts::password_policy::Blacklist;
 use hellojohn_domain::runtime::clock::Clock;
 use hellojohn_domain::runtime::rng::Rng;
 use hellojohn_service::accounts::fields::password_policy_of;
-use hellojohn_service::accounts::settings::AccountSettings;
+use hellojohn_service::settings::AccountSettings;
 use hellojohn_store::{Database, Dsn, PoolSettings, Pools, TenantGeneration};
 pub use report::SeedReport;
 use users::UserSeeder;

@@ -9,7 +9,7 @@ use hellojohn_domain::values::pasted;
 use serde_json::{Map, Value};
 use url::Url;
 
-use crate::accounts::settings::AccountSettings;
+use crate::settings::AccountSettings;
 use crate::{Error, FieldError, Result};
 
 /// Longest URL of a picture, in bytes.

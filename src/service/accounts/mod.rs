@@ -15,7 +15,6 @@ mod logins;
 pub(crate) mod lookup;
 mod notices;
 mod password;
-pub mod settings;
 pub(crate) mod status;
 mod strangers;
 pub mod usernames;

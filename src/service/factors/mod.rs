@@ -39,10 +39,10 @@ pub use self::recovery_link::is_by_recovery_link;
 use self::sms::SmsCodeKind;
 use self::totp::TotpKind;
 use crate::access::AccessPolicy;
-use crate::accounts::settings::AccountSettings;
 use crate::audit::{AccountAction, AccountEvent, AuditOutcome, AuditReason, AuditedError, AuditedResult};
 use crate::delivery::sent_codes::SentCodes;
 use crate::factors::passkey_ceremonies::{PasskeyCeremonies, PasskeyProof};
+use crate::settings::AccountSettings;
 use crate::user_store::UserStores;
 use crate::{Code, Error, Result};
 

@@ -17,8 +17,8 @@ use hellojohn_store::pg::factors::passkeys::Passkey;
 use serde_json::{Value, json};
 use sha2::{Digest as _, Sha256};
 
-use crate::accounts::settings::AccountSettings;
 use crate::audit::AuditReason;
+use crate::settings::AccountSettings;
 use crate::{Code, Result};
 
 /// As long as a form works: the browser offers passkeys for as long as the login page is open.

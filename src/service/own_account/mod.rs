@@ -39,7 +39,6 @@ pub use tiles::ApplicationTile;
 
 use crate::access::AccessPolicy;
 use crate::accounts::AccountChanges;
-use crate::accounts::settings::AccountSettings;
 use crate::audit::{AccountAction, AccountEvent, Requester};
 use crate::delivery::sent_codes::SentCodes;
 use crate::factors::SecondFactors;
@@ -50,6 +49,7 @@ use crate::login::LoginService;
 use crate::pictures::PictureService;
 use crate::request::limits::RateLimiter;
 use crate::sessions::Sessions;
+use crate::settings::AccountSettings;
 use crate::sources::providers::SocialLogins;
 use crate::tokens::authenticator::{TokenUser, token_user_of};
 use crate::user_store::UserStores;

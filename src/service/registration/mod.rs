@@ -30,7 +30,7 @@ pub use self::request_mail_link::LinkRequest;
 pub use self::reset_password::{CompletedReset, PasswordReset};
 use crate::access::AccessPolicy;
 use crate::accounts::AccountChanges;
-use crate::accounts::settings::AccountSettings;
+use crate::settings::AccountSettings;
 use crate::delivery::MailWriter;
 use crate::factors::SecondFactors;
 use crate::factors::passkey_ceremonies::PasskeyCeremonies;

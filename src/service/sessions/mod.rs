@@ -22,7 +22,7 @@ pub use self::logout::LogoutTokens;
 pub use self::refresh::{AuthenticatedRefresh, RefreshRequest};
 pub use self::start::NewSession;
 use crate::access::AccessPolicy;
-use crate::accounts::settings::AccountSettings;
+use crate::settings::AccountSettings;
 use crate::tokens::TokenIssuer;
 use crate::tokens::authenticator::Authenticator;
 use crate::user_store::UserStores;
