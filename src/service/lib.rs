@@ -7,6 +7,7 @@ pub mod accounts;
 pub mod audit;
 pub mod console;
 pub mod control_plane;
+pub mod databases;
 pub mod delivery;
 pub mod error;
 pub mod events;

@@ -3,6 +3,7 @@
 pub mod build_info;
 pub mod clock;
 pub mod fixed_window;
+pub mod mutex;
 pub mod opaque_arc;
 pub mod rng;
 pub mod shared_cache;

@@ -6,12 +6,12 @@
 use std::sync::Arc;
 
 use hellojohn_control::documents::Tenant;
+use hellojohn_domain::runtime::mutex::lock;
 
 use super::ControlPlaneService;
 use super::groups::clear_some;
 use super::token_revocation::CATCH_UP;
 use crate::Result;
-use crate::delivery::outbox::lock;
 use crate::user_store::UserStores;
 use crate::user_store::visits::run_on_each;
 

@@ -3,28 +3,29 @@
 use std::sync::Arc;
 
 use futures::future::BoxFuture;
-use hellojohn_cluster::ControlPlane;
+use hellojohn_cluster::{ControlPlane, Sealing};
 use hellojohn_control::Slug;
-use hellojohn_store::{CommitDuties, QueuedMessages, StoreError, UnitOfWork};
+use hellojohn_store::{CommitDuties, Pools, QueuedMessages, StoreError, UnitOfWork};
 use uuid::Uuid;
 
-use super::outbox::OutboxSignal;
 use super::{mail, sms};
 use crate::access::end_lost_access;
+use crate::user_store::{OutboxSignals, UserStores};
+
+impl UserStores {
+    /// `sealing` opens the DSNs of tenants.
+    pub fn new(plane: ControlPlane, pools: Arc<Pools>, sealing: Sealing) -> Self {
+        let signals = Arc::new(OutboxSignals::default());
+        let duties = Arc::new(UseCaseDuties { plane: plane.clone(), signals: Arc::clone(&signals) });
+        Self::with_commit_duties(plane, pools, sealing, duties, signals)
+    }
+}
 
 /// The duties of a commit, with the signals of the outboxes that it wakes.
 #[derive(Debug)]
-pub(crate) struct UseCaseDuties {
+struct UseCaseDuties {
     plane: ControlPlane,
-    pub(super) logouts: Arc<OutboxSignal>,
-    pub(super) mails: Arc<OutboxSignal>,
-    pub(super) text_messages: Arc<OutboxSignal>,
-}
-
-impl UseCaseDuties {
-    pub(crate) fn new(plane: ControlPlane) -> Self {
-        Self { plane, logouts: Arc::default(), mails: Arc::default(), text_messages: Arc::default() }
-    }
+    signals: Arc<OutboxSignals>,
 }
 
 impl CommitDuties for UseCaseDuties {
@@ -43,15 +44,15 @@ impl CommitDuties for UseCaseDuties {
     fn wake_outboxes(&self, tenant: &Slug, queued: &QueuedMessages) {
         let Some(entry) = self.plane.view().tenant(tenant).cloned() else { return };
         if queued.has_logout_notices {
-            self.logouts.ring(&entry.tenant);
+            self.signals.logouts.ring(&entry.tenant);
         }
         for kind in &queued.mails {
             mail::count(*kind, "queued");
-            self.mails.ring(&entry.tenant);
+            self.signals.mails.ring(&entry.tenant);
         }
         for _ in 0..queued.text_messages {
             sms::count("queued");
-            self.text_messages.ring(&entry.tenant);
+            self.signals.text_messages.ring(&entry.tenant);
         }
     }
 }

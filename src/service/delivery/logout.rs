@@ -13,9 +13,9 @@ use hellojohn_domain::sessions::refresh_token::FamilyId;
 use hellojohn_store::Database;
 use hellojohn_store::pg::delivery::outbox::{LogoutNotice, NotifiedClient, Taken};
 
-use super::outbox::{Failure, Lane, MessageSender, Outbox, OutboxSignal, Pace};
+use super::outbox::{Failure, Lane, MessageSender, Outbox, Pace};
 use crate::tokens::TokenIssuer;
-use crate::user_store::UserStores;
+use crate::user_store::{OutboxSignal, UserStores};
 use crate::{Error, Result};
 
 /// How long a notice is sent again.
@@ -75,7 +75,7 @@ impl MessageSender for LogoutSender {
         ["hellojohn_logout_notices_waiting", "hellojohn_logout_notices_oldest_waiting_seconds"];
 
     fn signal<'a>(&'a self, stores: &'a UserStores) -> &'a Arc<OutboxSignal> {
-        &stores.duties.logouts
+        &stores.outbox_signals.logouts
     }
 
     async fn lanes(&self, stores: &UserStores, view: &View, database: &Database) -> Result<Vec<Lane<Self>>> {
@@ -202,7 +202,7 @@ async fn drop_strangers(
     for client in strangers.iter().filter(|client| LogoutReceiver::find(&view, client).is_none()) {
         count("gone", database.drop_notices(client, stores.now()).await?);
     }
-    stores.duties.logouts.sent.notify_waiters();
+    stores.outbox_signals.logouts.sent.notify_waiters();
     Ok(())
 }
 
@@ -215,7 +215,7 @@ impl UserStores {
         let Some(Ok(database)) = database else { return };
         let told = async {
             loop {
-                let sent = self.duties.logouts.sent.notified();
+                let sent = self.outbox_signals.logouts.sent.notified();
                 // If the database does not answer, there is nothing to wait for.
                 if !database.has_notices(tenant, sid).await.unwrap_or(false) {
                     return;

@@ -1,6 +1,6 @@
 //! The outboxes, and what is sent from them: mails, text messages and logout notices. No request waits for a receiver.
 
-pub(crate) mod commit_duties;
+mod commit_duties;
 mod logout;
 pub mod mail;
 pub mod outbox;

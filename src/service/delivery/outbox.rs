@@ -5,15 +5,15 @@
 //! lanes, one for each receiver, with one batch at a time, so a receiver that hangs delays only its own messages. A
 //! message that was not accepted is sent again, after growing pauses.
 
-use std::collections::{BTreeSet, HashMap};
+use std::collections::HashMap;
 use std::fmt::Debug;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use futures::StreamExt as _;
-use hellojohn_control::documents::Tenant;
 use hellojohn_control::{Slug, Timestamp, View};
+use hellojohn_domain::runtime::mutex::lock;
 use hellojohn_domain::runtime::rng::{OsRng, bytes};
 use hellojohn_domain::runtime::shared_limit::SharedLimit;
 use hellojohn_store::Database;
@@ -22,8 +22,8 @@ use hellojohn_tasks::KeyedTasks;
 use tokio::sync::Notify;
 
 use crate::Result;
-use crate::user_store::UserStores;
 use crate::user_store::visits::BackgroundVisits;
+use crate::user_store::{OutboxSignal, UserStores};
 
 /// How long a stop waits for messages that are being sent.
 const STOP: Duration = Duration::from_secs(5);
@@ -175,57 +175,6 @@ impl Failure {
     }
 }
 
-/// Tells senders of new messages, and others of sent ones.
-#[derive(Debug, Default)]
-pub struct OutboxSignal {
-    wake: Arc<Notify>,
-    /// A batch was sent.
-    pub(super) sent: Notify,
-    /// Tenants whose own database may have messages.
-    own_databases: Mutex<BTreeSet<Slug>>,
-}
-
-impl OutboxSignal {
-    /// Wakes the job that sends.
-    pub fn wake(&self) -> Arc<Notify> {
-        Arc::clone(&self.wake)
-    }
-
-    /// To be called after a commit that has written messages to the tenant's users.
-    pub(crate) fn ring(&self, tenant: &Tenant) {
-        if tenant.settings.user_store.is_some() {
-            self.own_databases().insert(tenant.slug.clone());
-        }
-        self.wake.notify_one();
-    }
-
-    fn own_databases(&self) -> MutexGuard<'_, BTreeSet<Slug>> {
-        lock(&self.own_databases)
-    }
-
-    async fn unlist_if(&self, owner: &Slug, is_empty: impl Future<Output = Result<bool>>) -> Result<()> {
-        // Removed first: a commit after the count adds the database again.
-        self.own_databases().remove(owner);
-        let mut unlisted = UnlistedDatabase { signal: self, owner: Some(owner) };
-        if is_empty.await? {
-            unlisted.owner.take();
-        }
-        Ok(())
-    }
-}
-
-/// Lists the database again when it is dropped, because the time limit of a visit can interrupt the count.
-struct UnlistedDatabase<'a> {
-    signal: &'a OutboxSignal,
-    owner: Option<&'a Slug>,
-}
-
-impl Drop for UnlistedDatabase<'_> {
-    fn drop(&mut self) {
-        self.signal.own_databases().extend(self.owner.cloned());
-    }
-}
-
 /// The outboxes of all databases, for one kind of message. Cheap to clone.
 #[derive(Debug)]
 pub struct Outbox<S>(Arc<OutboxParts<S>>);
@@ -370,7 +319,7 @@ impl<S: MessageSender> Outbox<S> {
                 if more {
                     // A visit takes the database off the list while it counts the backlog.
                     signal.own_databases().extend(owner);
-                    signal.wake.notify_one();
+                    signal.wake().notify_one();
                 }
             });
         }
@@ -513,28 +462,4 @@ fn pause(attempts: u32, pace: &Pace) -> Duration {
 fn spread(pause: Duration) -> Duration {
     let [byte] = bytes::<1>(&OsRng);
     pause.mul_f64(0.8 + 0.4 * f64::from(byte) / 255.0)
-}
-
-pub(crate) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
-}
-
-#[cfg(test)]
-mod tests {
-    use std::future::{pending, ready};
-
-    use super::*;
-    use crate::user_store::visits::visit_database;
-
-    #[tokio::test(start_paused = true)]
-    async fn a_database_stays_listed_after_a_visit_that_timed_out() {
-        let (signal, owner) = (OutboxSignal::default(), Slug::parse("acme").unwrap());
-        signal.own_databases().insert(owner.clone());
-        visit_database(None, signal.unlist_if(&owner, pending())).await.unwrap_err();
-        assert!(signal.own_databases().contains(&owner));
-        for is_empty in [false, true] {
-            signal.unlist_if(&owner, ready(Ok(is_empty))).await.unwrap();
-            assert_eq!(signal.own_databases().is_empty(), is_empty);
-        }
-    }
 }

@@ -20,9 +20,9 @@ use hellojohn_store::pg::delivery::outbox::Taken;
 use hellojohn_store::pg::delivery::sms_outbox::QueuedSms;
 use hellojohn_store::{Database, UnitOfWork};
 
-use super::outbox::{Failure, Lane, MessageSender, Outbox, OutboxSignal, Pace};
+use super::outbox::{Failure, Lane, MessageSender, Outbox, Pace};
 use crate::error::RateLimit;
-use crate::user_store::UserStores;
+use crate::user_store::{OutboxSignal, UserStores};
 use crate::{Code, Error, Result};
 
 /// A login waits no longer for its code.
@@ -119,7 +119,7 @@ impl MessageSender for SmsSender {
     const FIGURES: [&'static str; 2] = ["hellojohn_sms_waiting", "hellojohn_sms_oldest_waiting_seconds"];
 
     fn signal<'a>(&'a self, stores: &'a UserStores) -> &'a Arc<OutboxSignal> {
-        &stores.duties.text_messages
+        &stores.outbox_signals.text_messages
     }
 
     async fn lanes(&self, stores: &UserStores, view: &View, database: &Database) -> Result<Vec<Lane<Self>>> {

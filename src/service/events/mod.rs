@@ -16,6 +16,7 @@ use std::collections::HashMap;
 use std::sync::Mutex;
 
 use hellojohn_control::Slug;
+use hellojohn_domain::runtime::mutex::lock;
 use hellojohn_domain::runtime::opaque_arc::OpaqueArc;
 use hellojohn_tasks::KeyedTasks;
 use tokio::sync::{Semaphore, watch};
@@ -28,7 +29,6 @@ use self::numbering::NumberingState;
 pub use self::reading::{EventPage, EventStart};
 pub(crate) use self::switching_off::{close_unused_streams, has_events};
 pub(crate) use self::writing::report_login;
-use crate::delivery::outbox::lock;
 use crate::user_store::UserStores;
 
 /// The events of all tenants. Cheap to clone.

@@ -7,13 +7,13 @@ use std::time::Duration;
 use hellojohn_cluster::ProposeError;
 use hellojohn_control::Slug;
 use hellojohn_domain::runtime::clock::Clock;
+use hellojohn_domain::runtime::mutex::lock;
 use hellojohn_store::Database;
 use hellojohn_store::pg::health::node_heartbeats::NodeHeartbeat;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use crate::Result;
-use crate::delivery::outbox::lock;
 use crate::health::clock_watch::ClockWatch;
 use crate::health::lost_time::LostTimeService;
 use crate::user_store::UserStores;

@@ -11,11 +11,11 @@ use hellojohn_api::operations::databases::{
 };
 use hellojohn_control::Slug;
 use hellojohn_domain::databases::lost_time::{LostTime, OlderSessions};
+use hellojohn_domain::runtime::mutex::lock;
 use hellojohn_store::Database;
 use tokio::time::timeout;
 
 use crate::audit::{AdminAction, AdminEvent, Administrator, AuditOutcome};
-use crate::delivery::outbox::lock;
 use crate::health::ReadinessFailure;
 use crate::user_store::visits::run_on_each;
 use crate::user_store::{UserStores, missing};

@@ -27,6 +27,7 @@ use hellojohn_api::operations::provisioning::ProvisioningState;
 use hellojohn_cluster::Sealing;
 use hellojohn_connectors::outbound::OutboundClient;
 use hellojohn_control::{Slug, TenantEntry};
+use hellojohn_domain::runtime::mutex::lock;
 use hellojohn_domain::runtime::opaque_arc::OpaqueArc;
 use hellojohn_domain::runtime::shared_limit::SharedLimit;
 use hellojohn_store::pg::provisioning::targets::StartedTarget;
@@ -37,7 +38,6 @@ use self::goals::TargetSetup;
 use self::sender::TargetSender;
 use crate::Result;
 use crate::access::AccessPolicy;
-use crate::delivery::outbox::lock;
 use crate::user_store::UserStores;
 use crate::user_store::visits::BackgroundVisits;
 
@@ -110,8 +110,8 @@ impl ProvisioningService {
     /// Waits a while for the accounts that are being sent. Another node sends the rest.
     pub async fn shutdown(&self) {
         let ended = async {
-            // First, because visits start senders.
-            self.0.visits.shutdown().await;
+            // At once, so that a visit that hangs keeps no sender running. A visit may still start one.
+            tokio::join!(self.0.visits.shutdown(), self.0.senders.shutdown());
             self.0.senders.shutdown().await;
         };
         let _unfinished = tokio::time::timeout(STOP, ended).await;

@@ -3,6 +3,7 @@
 //! The users of a tenant with its own DSN are in that database only; all others are in the global one. Must never
 //! fall back from one to the other, and never put a DSN or a part of it into an answer.
 
+mod signals;
 pub(crate) mod visits;
 
 use std::sync::Arc;
@@ -14,20 +15,21 @@ use hellojohn_control::{Sealed, Slug, TenantEntry, Timestamp, View};
 use hellojohn_domain::accounts::email::Email;
 use hellojohn_domain::roles::held_roles::HeldRoles;
 use hellojohn_domain::runtime::opaque_arc::OpaqueArc;
-use hellojohn_store::migrate::{self, MigrationError, TestedConnection};
 use hellojohn_store::pg::tokens::status::{ClaimedSession, TokenStatus};
 use hellojohn_store::{
-    self as store, Database, Dsn, Outage, Pools, RequestScope, TenantGeneration, UnitOfWork,
+    self as store, CommitDuties, Database, Dsn, Outage, Pools, RequestScope, TenantGeneration, UnitOfWork,
 };
 use hellojohn_tasks::TaskContext;
 use tokio::sync::Semaphore;
 use uuid::Uuid;
 
-use super::audit::{AdminAction, AdminEvent, Administrator};
-use super::delivery::commit_duties::UseCaseDuties;
+pub use self::signals::OutboxSignal;
+pub(crate) use self::signals::OutboxSignals;
+use self::signals::WebhookSignals;
 use super::{Code, Error, Result};
-use crate::events::webhooks::WebhookSignals;
-use crate::users::stats::PARALLEL_COUNTS;
+
+/// Most long queries that a node runs in the background, so that logins keep their connections.
+const BACKGROUND_QUERIES: usize = 2;
 
 /// The user databases of all tenants. Cheap to clone.
 #[derive(Debug, Clone)]
@@ -35,22 +37,30 @@ pub struct UserStores {
     plane: ControlPlane,
     pools: OpaqueArc<Arc<Pools>>,
     sealing: Sealing,
-    pub(crate) duties: Arc<UseCaseDuties>,
+    pub(crate) duties: Arc<dyn CommitDuties>,
+    pub(crate) outbox_signals: Arc<OutboxSignals>,
     webhook_signals: Arc<WebhookSignals>,
-    /// Limits the counts of statistics that run in the background.
-    pub(crate) count_permits: Arc<Semaphore>,
+    /// Limits the long queries that run in the background.
+    pub(crate) background_permits: Arc<Semaphore>,
 }
 
 impl UserStores {
-    /// `sealing` opens the DSNs of tenants.
-    pub fn new(plane: ControlPlane, pools: Arc<Pools>, sealing: Sealing) -> Self {
+    /// Only [`Self::new`] calls this, so that every commit has the same duties. They ring `outbox_signals`.
+    pub(crate) fn with_commit_duties(
+        plane: ControlPlane,
+        pools: Arc<Pools>,
+        sealing: Sealing,
+        duties: Arc<dyn CommitDuties>,
+        outbox_signals: Arc<OutboxSignals>,
+    ) -> Self {
         Self {
-            duties: Arc::new(UseCaseDuties::new(plane.clone())),
             plane,
             pools: OpaqueArc::new(pools),
             sealing,
+            duties,
+            outbox_signals,
             webhook_signals: Arc::default(),
-            count_permits: Arc::new(Semaphore::new(PARALLEL_COUNTS)),
+            background_permits: Arc::new(Semaphore::new(BACKGROUND_QUERIES)),
         }
     }
 
@@ -207,6 +217,11 @@ impl UserStores {
         Ok(database.check_generation(&tenant.slug, &self.generation(tenant)).await?)
     }
 
+    /// Whether this is the tenant's database. The owner of any other could have forged the tenant's rows in it.
+    pub(crate) fn is_home(&self, database: &Database, tenant: &Tenant) -> bool {
+        self.database(tenant).is_ok_and(|home| home.is_same_pool(database))
+    }
+
     /// Whether the tenant's rows in this database are those that a move has yet to use or to delete.
     pub(super) fn is_copy_of_move(&self, database: &Database, tenant: &Tenant) -> bool {
         self.view().moves().get(&tenant.slug).is_some_and(TenantMove::is_running)
@@ -218,43 +233,6 @@ impl UserStores {
         let view = self.plane.view();
         let cluster = view.formation().map(|formation| formation.cluster_id).unwrap_or_default();
         TenantGeneration { created_at: tenant.created_at, revision: tenant.revision, cluster }
-    }
-
-    /// Connects to the tenant's own database and reads its version and schema.
-    ///
-    /// # Errors
-    /// `tenant_not_found`, `tenant_db_missing`, `tenant_db_error`.
-    pub async fn test_connection(&self, by: &Administrator, slug: &Slug) -> Result<TestedConnection> {
-        let event = AdminEvent::of_tenant(by, AdminAction::TestUserStore, slug);
-        self.audit_outcome(&event, self.tested(slug).await).await
-    }
-
-    async fn tested(&self, slug: &Slug) -> Result<TestedConnection> {
-        let entry = self.tenant(slug)?;
-        let dsn = self.own_dsn(&entry.tenant)?.ok_or_else(missing)?;
-        migrate::test_connection(&dsn).await.map_err(|error| failed(&error))
-    }
-
-    /// Runs the missing migrations of the tenant's own database and returns their number.
-    ///
-    /// # Errors
-    /// `tenant_not_found`, `tenant_db_missing`, `tenant_db_error`.
-    pub async fn migrate(&self, by: &Administrator, slug: &Slug) -> Result<usize> {
-        let event = AdminEvent::of_tenant(by, AdminAction::MigrateUserStore, slug);
-        self.audit_outcome(&event, self.migrated(slug).await).await
-    }
-
-    async fn migrated(&self, slug: &Slug) -> Result<usize> {
-        let entry = self.tenant(slug)?;
-        let dsn = self.own_dsn(&entry.tenant)?.ok_or_else(missing)?;
-        let database = self.pools.tenant(slug, &dsn).map_err(|error| failed(&error))?;
-        database.migrate().await.map_err(|error| match error {
-            // The text consists of a version number or an encoding, and a remedy.
-            MigrationError::Unknown(_) | MigrationError::Altered(_) | MigrationError::Unsuitable(_) => {
-                Error::new(Code::TenantDbError).detail(error.to_string())
-            }
-            MigrationError::Failed(error) => failed(&error),
-        })
     }
 
     pub(super) fn tenants_with_own_database(&self) -> Vec<Slug> {
@@ -290,7 +268,7 @@ impl UserStores {
         self.sealing.new_id()
     }
 
-    fn tenant(&self, slug: &Slug) -> Result<Arc<TenantEntry>> {
+    pub(crate) fn tenant(&self, slug: &Slug) -> Result<Arc<TenantEntry>> {
         self.plane.view().tenant(slug).cloned().ok_or_else(|| Code::TenantNotFound.into())
     }
 

@@ -10,10 +10,10 @@ use std::time::Duration;
 use futures::StreamExt as _;
 use futures::future::BoxFuture;
 use hellojohn_control::Slug;
+use hellojohn_domain::runtime::mutex::lock;
 use hellojohn_tasks::{KeyClaim, KeyedTasks};
 use tokio::sync::Semaphore;
 
-use crate::delivery::outbox::lock;
 use crate::{Error, Result};
 
 /// Number of databases at the same time.

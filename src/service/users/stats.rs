@@ -14,8 +14,6 @@ use hellojohn_tasks::TaskContext;
 use crate::user_store::UserStores;
 use crate::{AdminRights, Result};
 
-/// Most counts that a node runs in the background, so that logins keep their connections.
-pub(crate) const PARALLEL_COUNTS: usize = 2;
 /// Most users, and most events, that a request counts itself.
 const SMALL: i64 = 5000;
 /// How long stored figures are served without a new count.
@@ -51,7 +49,7 @@ impl UserStores {
 
     /// Starts a count unless this node is busy with others. The caller's next request tries again.
     fn count_in_background(&self, entry: Arc<TenantEntry>) -> Result<()> {
-        let Ok(permit) = Arc::clone(&self.count_permits).try_acquire_owned() else { return Ok(()) };
+        let Ok(permit) = Arc::clone(&self.background_permits).try_acquire_owned() else { return Ok(()) };
         let (stores, database) = (self.clone(), self.database(&entry.tenant)?);
         database.finish_in_background(TaskContext::all_tenants().enter(async move {
             let tenant = entry.tenant.slug.as_str();

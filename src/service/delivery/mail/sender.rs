@@ -24,8 +24,8 @@ use super::content::MailContent;
 use super::{MailWriter, count};
 use crate::Result;
 use crate::delivery::DAY;
-use crate::delivery::outbox::{Failure, Lane, MessageSender, Outbox, OutboxSignal, Pace};
-use crate::user_store::UserStores;
+use crate::delivery::outbox::{Failure, Lane, MessageSender, Outbox, Pace};
+use crate::user_store::{OutboxSignal, UserStores};
 
 const OVER_BUDGET: &str = "over_budget";
 
@@ -63,7 +63,7 @@ impl MessageSender for MailSender {
     const FIGURES: [&'static str; 2] = ["hellojohn_mail_waiting", "hellojohn_mail_oldest_waiting_seconds"];
 
     fn signal<'a>(&'a self, stores: &'a UserStores) -> &'a Arc<OutboxSignal> {
-        &stores.duties.mails
+        &stores.outbox_signals.mails
     }
 
     async fn lanes(&self, stores: &UserStores, view: &View, database: &Database) -> Result<Vec<Lane<Self>>> {

@@ -10,6 +10,7 @@ use hellojohn_api::operations::audit::AuditItem;
 use hellojohn_control::documents::{Tenant, WebhookKind};
 use hellojohn_control::{Slug, View};
 use hellojohn_domain::events::NewEvent;
+use hellojohn_domain::runtime::mutex::lock;
 use hellojohn_store::pg::audit::AuditRow;
 use hellojohn_store::pg::events::webhook_outbox::WebhookQueue;
 use hellojohn_store::pg::events::webhooks::NewWebhookMessage;
@@ -22,7 +23,6 @@ use tokio_util::sync::CancellationToken;
 use super::{OWN_DATABASES, WebhookService, find_webhook, queue_messages, queue_of, tenants_with_webhooks};
 use crate::Result;
 use crate::audit::audit_item;
-use crate::delivery::outbox::lock;
 use crate::user_store::UserStores;
 use crate::user_store::visits::visit_database;
 

@@ -8,9 +8,8 @@ mod collecting;
 mod posting;
 mod sender;
 
-use std::collections::HashMap;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
-use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use hellojohn_cluster::Sealing;
@@ -22,12 +21,11 @@ use hellojohn_store::pg::events::webhook_outbox::WebhookQueue;
 use hellojohn_store::pg::events::webhooks::NewWebhookMessage;
 use hellojohn_store::{Database, UnitOfWork};
 use tokio::sync::Notify;
-use tokio::time::Instant;
 
 pub use self::administration::WebhookAction;
 use self::collecting::CollectingTasks;
 use self::sender::WebhookSender;
-use crate::delivery::outbox::{MessageSender as _, Outbox, OutboxSignal};
+use crate::delivery::outbox::{MessageSender as _, Outbox};
 use crate::user_store::visits::run_on_each;
 use crate::user_store::{UserStores, may_delete_rows};
 use crate::{Error, Result};
@@ -43,16 +41,6 @@ pub struct WebhookService {
     stores: UserStores,
     outbox: Outbox<WebhookSender>,
     collecting: Arc<CollectingTasks>,
-}
-
-/// What the writers of events and audit rows share with the jobs of webhooks.
-#[derive(Debug, Default)]
-pub(crate) struct WebhookSignals {
-    /// Only these can have a collector for all tenants.
-    pub(crate) admin_tenants: Vec<Slug>,
-    pub(crate) outbox: Arc<OutboxSignal>,
-    /// Until when this node looks for copies of audit rows in a tenant's own database.
-    pub(crate) audited: Mutex<HashMap<Slug, Instant>>,
 }
 
 impl WebhookService {
@@ -168,11 +156,6 @@ impl UserStores {
             }
         }
         Ok(is_queued)
-    }
-
-    /// Whether this is the tenant's database. The owner of any other could have forged the tenant's rows in it.
-    pub(crate) fn is_home(&self, database: &Database, tenant: &Tenant) -> bool {
-        self.database(tenant).is_ok_and(|home| home.is_same_pool(database))
     }
 
     /// A collector for all tenants stops when its tenant leaves `ADMIN_TENANTS`.

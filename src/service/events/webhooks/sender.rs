@@ -17,8 +17,8 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use super::posting::{WebhookPost, WebhookResponse};
 use super::{count_messages, find_webhook, queue_of};
 use crate::Result;
-use crate::delivery::outbox::{Failure, Lane, MessageSender, OutboxSignal, Pace};
-use crate::user_store::UserStores;
+use crate::delivery::outbox::{Failure, Lane, MessageSender, Pace};
+use crate::user_store::{OutboxSignal, UserStores};
 
 /// The pauses between the attempts of an event. A collector's are shorter, because all its rows wait behind one batch.
 const SCHEDULE: [Duration; 9] = [
