@@ -9,15 +9,18 @@
 //! The log lines have the `tracing` target `audit` and the level info.
 
 mod audited_error;
+mod collector_copies;
 mod event;
 mod item;
 mod named_users;
 mod refused_logins;
 mod search;
+mod tenant_events;
 
 use std::time::Duration;
 
 pub(crate) use audited_error::{AuditReason, AuditedError, AuditedResult};
+pub(crate) use collector_copies::queues_of_kind;
 pub use event::{AccountEvent, AdminEvent, Administrator, AuditEvent, Requester};
 use hellojohn_control::Timestamp;
 use hellojohn_control::documents::Client;
@@ -26,6 +29,7 @@ use hellojohn_store::pg::audit::AuditRow;
 use hellojohn_store::{Database, UnitOfWork};
 pub use item::audit_item;
 pub use search::{AuditSearch, TenantName};
+pub(crate) use tenant_events::report_login;
 use uuid::Uuid;
 
 use super::user_store::UserStores;

@@ -10,7 +10,6 @@ mod numbering;
 mod reading;
 mod switching_off;
 pub mod webhooks;
-mod writing;
 
 use std::collections::HashMap;
 use std::sync::Mutex;
@@ -28,7 +27,6 @@ pub use self::listener::{ListenerEnd, SessionListener};
 use self::numbering::NumberingState;
 pub use self::reading::{EventPage, EventStart};
 pub(crate) use self::switching_off::{close_unused_streams, has_events};
-pub(crate) use self::writing::report_login;
 use crate::user_store::UserStores;
 
 /// The events of all tenants. Cheap to clone.

@@ -25,8 +25,7 @@ use super::terms::find_open_terms;
 use crate::access::{
     AccessPoint, AccessRefusal, AccountFacts, AllowedGrant, FactSource, organization_choices,
 };
-use crate::audit::{AccountAction, AccountEvent, AuditedError, AuditedResult};
-use crate::events::report_login;
+use crate::audit::{AccountAction, AccountEvent, AuditedError, AuditedResult, report_login};
 use crate::factors::{SecondFactorProof, VerifiedFactor, trusted_device};
 use crate::login::pending_login::MfaRequired;
 use crate::organizations::BoundSource;

@@ -9,7 +9,6 @@ use std::time::Duration;
 use hellojohn_api::operations::audit::AuditItem;
 use hellojohn_control::documents::{Tenant, WebhookKind};
 use hellojohn_control::{Slug, View};
-use hellojohn_domain::events::NewEvent;
 use hellojohn_domain::runtime::mutex::lock;
 use hellojohn_store::pg::audit::AuditRow;
 use hellojohn_store::pg::events::webhook_outbox::WebhookQueue;
@@ -20,9 +19,9 @@ use tokio::sync::Semaphore;
 use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
 
-use super::{OWN_DATABASES, WebhookService, find_webhook, queue_messages, queue_of, tenants_with_webhooks};
+use super::{OWN_DATABASES, WebhookService, find_webhook, queue_messages, tenants_with_webhooks};
 use crate::Result;
-use crate::audit::audit_item;
+use crate::audit::{audit_item, queues_of_kind};
 use crate::user_store::UserStores;
 use crate::user_store::visits::visit_database;
 
@@ -30,8 +29,6 @@ use crate::user_store::visits::visit_database;
 const PORTION: u16 = 500;
 /// Tasks that use only the global database at once. Logins need the other connections.
 const GLOBAL_TURNS: usize = 2;
-/// A copy is committed within the deadline of its request.
-const WATCH: Duration = Duration::from_secs(40);
 const PAUSE_AFTER_ERROR: Duration = Duration::from_secs(5);
 /// More bytes than any row that hellojohn writes.
 const MAX_LINE: usize = 8 * 1024;
@@ -65,34 +62,6 @@ impl CollectingTasks {
     pub(super) async fn shutdown(&self) {
         self.stop.cancel();
         self.running.shutdown().await;
-    }
-}
-
-impl UserStores {
-    /// The copies of an audit row of `tenant`, one for each collector. They must be committed with the row.
-    pub(crate) fn audit_copies(
-        &self,
-        view: &View,
-        tenant: Option<&Tenant>,
-        row: impl FnOnce() -> AuditRow,
-    ) -> Vec<NewEvent> {
-        let collectors = self.collectors_of(view, tenant);
-        if collectors.is_empty() {
-            return Vec::new();
-        }
-        if let Some(tenant) = tenant.filter(|tenant| tenant.settings.user_store.is_some()) {
-            lock(&self.webhook_signals().audited).insert(tenant.slug.clone(), Instant::now() + WATCH);
-        }
-        let item = json!(audit_item(row()));
-        collectors.into_iter().map(|queue| queue.audit_copy(&item, self.now())).collect()
-    }
-
-    fn collectors_of(&self, view: &View, tenant: Option<&Tenant>) -> Vec<WebhookQueue> {
-        let admins = self.webhook_signals().admin_tenants.iter().filter_map(|slug| view.tenant(slug));
-        let of_all = admins.flat_map(|entry| queues_of_kind(&entry.tenant, WebhookKind::InstallationAudit));
-        of_all
-            .chain(tenant.into_iter().flat_map(|tenant| queues_of_kind(tenant, WebhookKind::Audit)))
-            .collect()
     }
 }
 
@@ -191,11 +160,6 @@ impl AuditRoute {
         source.delete_pending_audit(queue, &positions).await?;
         Ok(positions.len() == usize::from(PORTION))
     }
-}
-
-fn queues_of_kind(tenant: &Tenant, kind: WebhookKind) -> impl Iterator<Item = WebhookQueue> {
-    let found = tenant.settings.webhooks.iter().filter(move |(_, webhook)| webhook.kind == kind);
-    found.map(move |(name, webhook)| queue_of(tenant, name, webhook))
 }
 
 /// A tenant's own database can answer anything. It speaks neither for other tenants nor for the control plane.

@@ -17,7 +17,6 @@ use hellojohn_connectors::outbound::OutboundClient;
 use hellojohn_control::documents::{Tenant, Webhook, WebhookKind, source_name};
 use hellojohn_control::{Slug, Timestamp, View};
 use hellojohn_domain::events::TenantEvent;
-use hellojohn_store::pg::events::webhook_outbox::WebhookQueue;
 use hellojohn_store::pg::events::webhooks::NewWebhookMessage;
 use hellojohn_store::{Database, UnitOfWork};
 use tokio::sync::Notify;
@@ -174,14 +173,6 @@ fn find_webhook<'a>(view: &'a View, slug: &str, id: &str) -> Option<(&'a Tenant,
     let tenant: &Tenant = &view.tenant(&Slug::parse(slug).ok()?)?.tenant;
     let name = source_name(id);
     Some((tenant, tenant.settings.webhooks.get(name).filter(|_| tenant.webhook_id(name) == id)?))
-}
-
-fn queue_of(tenant: &Tenant, name: &str, webhook: &Webhook) -> WebhookQueue {
-    WebhookQueue {
-        tenant: tenant.slug.clone(),
-        webhook: tenant.webhook_id(name),
-        is_collector: webhook.is_collector(),
-    }
 }
 
 fn message_of(event: &TenantEvent) -> Result<NewWebhookMessage> {

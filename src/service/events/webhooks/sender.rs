@@ -15,7 +15,7 @@ use hellojohn_store::pg::events::webhook_outbox::{WebhookMessage, WebhookQueue};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 use super::posting::{WebhookPost, WebhookResponse};
-use super::{count_messages, find_webhook, queue_of};
+use super::{count_messages, find_webhook};
 use crate::Result;
 use crate::delivery::outbox::{Failure, Lane, MessageSender, Pace};
 use crate::user_store::{OutboxSignal, UserStores};
@@ -203,7 +203,7 @@ impl MessageSender for WebhookSender {
             }
             let permit = stored.is_silent.then(|| Arc::clone(&self.silent_lanes).try_acquire_owned());
             let receiver = WebhookReceiver {
-                queue: queue_of(tenant, source_name(&stored.webhook), webhook),
+                queue: WebhookQueue::of(tenant, source_name(&stored.webhook), webhook),
                 webhook: webhook.clone(),
                 database: database.clone(),
                 _silent_lane: permit.transpose().ok()?,

@@ -1,5 +1,6 @@
 //! The messages of webhooks, as their sender sees them. See `outbox` for how they are taken.
 
+use hellojohn_control::documents::{Tenant, Webhook};
 use hellojohn_control::{Slug, Timestamp};
 use hellojohn_domain::events::collector::{BatchRow, RowFate};
 use hellojohn_domain::events::webhook::WebhookAttempt;
@@ -23,6 +24,17 @@ pub struct WebhookQueue {
     pub webhook: String,
     /// Whether they are sent in order and in batches.
     pub is_collector: bool,
+}
+
+impl WebhookQueue {
+    /// The queue of the tenant's webhook with this name.
+    pub fn of(tenant: &Tenant, name: &str, webhook: &Webhook) -> Self {
+        Self {
+            tenant: tenant.slug.clone(),
+            webhook: tenant.webhook_id(name),
+            is_collector: webhook.is_collector(),
+        }
+    }
 }
 
 /// An event, or a batch of audit rows.

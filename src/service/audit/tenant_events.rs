@@ -10,7 +10,7 @@ use hellojohn_store::pg::audit::AuditRow;
 use hellojohn_tasks::TaskContext;
 use serde_json::json;
 
-use crate::audit::{AccountAction, AccountEvent, AuditEvent, AuditOutcome};
+use super::{AccountAction, AccountEvent, AuditEvent, AuditOutcome};
 use crate::user_store::UserStores;
 
 impl UserStores {
