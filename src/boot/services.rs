@@ -32,7 +32,7 @@ use hellojohn_http::server::error::leader::LeaderRedirects;
 use hellojohn_http::server::middleware::origins::Origins;
 use hellojohn_http::server::state::{AppParts, AppState};
 use hellojohn_http::{Edge, EdgeParts, EdgeSettings};
-use hellojohn_service::access::{AccessPolicy, AdminPolicy};
+use hellojohn_service::access::{AccessPolicy, AdminPolicy, OpenProviders};
 use hellojohn_service::accounts::AccountChanges;
 use hellojohn_service::console::api_authorizer::ApiAuthorizer;
 use hellojohn_service::console::explain::{ExplainService, RecentRefusals};
@@ -195,7 +195,7 @@ impl Services {
         };
         let social =
             Arc::new(SocialLogins::new(&config, sealing.clone(), outbound.clone(), Arc::clone(&clock))?);
-        let access = AccessPolicy::new(policy, Arc::clone(&social), Arc::clone(&clock));
+        let access = AccessPolicy::new(policy, OpenProviders::new(&config), Arc::clone(&clock));
         let provisioning =
             ProvisioningService::new(stores.clone(), access.clone(), sealing.clone(), outbound.clone());
         let control_plane = ControlPlaneService::new(

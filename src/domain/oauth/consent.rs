@@ -14,6 +14,11 @@ pub const ADMIN_SCOPE: &str = "sys:admin";
 /// The scope that asks for a refresh token that outlives the session (OpenID Connect Core §11).
 pub const OFFLINE_SCOPE: &str = "offline_access";
 
+/// Formats the `scope` parameter (RFC 6749 §3.3).
+pub fn join_scopes(scope: &[ScopeName]) -> String {
+    scope.iter().map(ScopeName::as_str).collect::<Vec<_>>().join(" ")
+}
+
 /// A client that may act for a user, because they consented or because they logged in to it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ConnectedClient {

@@ -12,9 +12,11 @@ use uuid::{Builder, Uuid, Version};
 
 use super::default_audiences::AllowingAudiences;
 use super::default_audiences::{self, DefaultAudience};
-use super::{AccessPoint, AccessRefusal, AllowedGrant, Grant, check_client, client_allows, login_rules_of};
+use super::{
+    AccessPoint, AccessRefusal, AllowedGrant, Grant, check_client, client_allows, invalid_token,
+    login_rules_of, narrow_claims,
+};
 use crate::Result;
-use crate::tokens::authenticator::{invalid_token, narrow_claims};
 use crate::user_store::UserStores;
 
 const SECRET_BITS: u128 = 0xffff_ffff;

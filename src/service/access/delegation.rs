@@ -6,11 +6,10 @@ use hellojohn_crypto::jwt::AccessClaims;
 use hellojohn_domain::oauth::consent::is_privileged_scope;
 use hellojohn_store::pg::tokens::status::SessionOfToken;
 
-use super::AccessRequest;
 use super::client_tokens::issued_at;
+use super::{AccessRequest, invalid_token};
 use crate::Result;
 use crate::access::resources::find_allowed;
-use crate::tokens::authenticator::invalid_token;
 use crate::user_store::UserStores;
 
 /// The longest chain of exchanges.

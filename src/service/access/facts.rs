@@ -10,10 +10,10 @@ use hellojohn_store::UnitOfWork;
 
 use super::organizations::{read_memberships, read_memberships_for};
 use super::{
-    AccessPoint, AccessRequest, default_audiences, has_sso_only_provider, login_rules, roles_that_lack_mfa,
+    AccessPoint, AccessRequest, BoundSource, default_audiences, has_sso_only_provider, login_rules,
+    roles_that_lack_mfa,
 };
 use crate::Result;
-use crate::organizations::BoundSource;
 use crate::user_store::UserStores;
 
 #[derive(Debug, Clone, Default)]

@@ -18,13 +18,12 @@ use hellojohn_domain::sessions::refresh_token::{Authentication, FamilyGrant, Tok
 use hellojohn_store::pg::oauth::codes::locked_redemption::SessionOfCode;
 use hellojohn_store::pg::tokens::status::SessionOfToken;
 
-use super::AccessRefusal;
 use super::default_audiences::{AllowingAudiences, DefaultAudience};
 use super::delegation::{allows_exchanged_scope, find_actor, find_target};
 use super::password_api::passes_tokens_on;
+use super::{AccessRefusal, OrganizationClaims};
 use crate::Result;
 use crate::access::resources::{allows_scope_at_all, allows_scope_at_any, select_requested, still_allowed};
-use crate::tokens::OrganizationClaims;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Grant {

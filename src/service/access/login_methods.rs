@@ -8,8 +8,7 @@ use hellojohn_domain::login::first_factor::{FirstFactor, PASSWORD};
 use hellojohn_domain::roles::held_roles::HeldRoles;
 use hellojohn_store::UnitOfWork;
 
-use super::{AccessPolicy, AccessRefusal, AccountFacts, check_client, check_tenant};
-use crate::organizations::BoundSource;
+use super::{AccessPolicy, AccessRefusal, AccountFacts, BoundSource, check_client, check_tenant};
 
 type MethodVerdict = Result<(), AccessRefusal>;
 
@@ -45,10 +44,10 @@ impl AccessPolicy {
             FirstFactor::Provider(name)
                 if settings.social_providers.get(name).is_none_or(SocialProvider::has_button) =>
             {
-                return lists(name) && self.social.has(entry, client, name);
+                return lists(name) && self.providers.has(entry, client, name);
             }
             // Users get there through the form with the email address.
-            FirstFactor::Provider(name) => self.social.has(entry, client, name),
+            FirstFactor::Provider(name) => self.providers.has(entry, client, name),
             FirstFactor::Password => settings.logins.as_ref().is_none_or(|logins| logins.password),
             FirstFactor::MailCode => settings.logins.as_ref().is_some_and(|logins| logins.mail_code),
             FirstFactor::Passkey => settings.passkey_domain().is_some(),
@@ -96,7 +95,7 @@ impl AccessPolicy {
 
     /// A provider with `allowedClients` opens only those, and a further login method would open all.
     pub(crate) fn may_add_login_method(&self, entry: &TenantEntry, amr: &[String]) -> bool {
-        !matches!(FirstFactor::from_amr(amr), Some(FirstFactor::Provider(name)) if !self.social.has(entry, None, &name))
+        !matches!(FirstFactor::from_amr(amr), Some(FirstFactor::Provider(name)) if !self.providers.has(entry, None, &name))
     }
 
     /// A company decides about its users at each login. Another method would still work after the company has dismissed the user.

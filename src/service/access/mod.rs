@@ -5,6 +5,7 @@
 
 pub(crate) mod admin_rights;
 mod assumed_login;
+mod bound_source;
 pub(crate) mod client_tokens;
 mod cohorts;
 mod default_audiences;
@@ -16,11 +17,14 @@ mod login_age;
 mod login_methods;
 mod login_rules;
 mod lost_access;
+mod open_providers;
 mod organizations;
 mod origin;
 mod password_api;
 mod point;
 mod prediction;
+mod presented_client;
+mod presented_token;
 mod provisioned;
 mod refusal;
 pub(super) mod resources;
@@ -40,6 +44,7 @@ use hellojohn_domain::runtime::clock::Clock;
 use hellojohn_store::UnitOfWork;
 
 pub(crate) use self::assumed_login::login_methods_of;
+pub(crate) use self::bound_source::BoundSource;
 pub(crate) use self::cohorts::{UserCohort, end_of_full_page, read_all_cohorts};
 use self::default_audiences::AllowingAudiences;
 pub(crate) use self::facts::{AccountFacts, FactSource, linked_providers, may_depend_on_roles};
@@ -48,15 +53,19 @@ pub(crate) use self::login_age::longest_login_age;
 pub(crate) use self::login_methods::{has_sso_only_provider, is_in_sso_only_domain};
 pub(crate) use self::login_rules::login_rules_of;
 pub(crate) use self::lost_access::{end_lost_access, without_access};
+pub use self::open_providers::OpenProviders;
+pub(crate) use self::open_providers::{GOOGLE, ProviderOwner};
+pub use self::organizations::OrganizationClaims;
 pub(crate) use self::organizations::{is_closed_to_an_organization, only_organization, organization_choices};
 use self::password_api::takes_password_for;
 pub(crate) use self::password_api::{check_password_api, check_secret, passes_tokens_on};
 pub use self::point::AccessPoint;
 pub use self::prediction::AccountLoss;
 pub(crate) use self::prediction::PREDICTION_TIME;
+pub use self::presented_client::{ClientProof, PresentedClient};
+pub(crate) use self::presented_client::{has_secret, valid_hashes};
+pub(crate) use self::presented_token::{invalid_token, narrow_claims};
 pub use self::refusal::AccessRefusal;
-use crate::sources::providers::SocialLogins;
-use crate::tokens::OrganizationClaims;
 use crate::{AdminRights, Result};
 
 /// Who may administer the installation.
@@ -100,17 +109,17 @@ pub(crate) type AccessVerdict = std::result::Result<AllowedAccess, AccessRefusal
 #[derive(Debug, Clone)]
 pub struct AccessPolicy {
     admins: Arc<AdminPolicy>,
-    social: Arc<SocialLogins>,
+    providers: Arc<OpenProviders>,
     clock: Arc<dyn Clock>,
 }
 
 impl AccessPolicy {
-    /// `social` knows the provider of the installation.
-    pub fn new(admins: AdminPolicy, social: Arc<SocialLogins>, clock: Arc<dyn Clock>) -> Self {
+    /// `providers` knows the provider of the installation.
+    pub fn new(admins: AdminPolicy, providers: OpenProviders, clock: Arc<dyn Clock>) -> Self {
         if !admins.enforce {
             tracing::warn!("ADMIN_ENFORCE is off: every valid token of an admin tenant may administer");
         }
-        Self { admins: Arc::new(admins), social, clock }
+        Self { admins: Arc::new(admins), providers: Arc::new(providers), clock }
     }
 
     /// Reads what the decision needs, and decides.
@@ -183,7 +192,7 @@ impl AccessPolicy {
             return Err(AccessRefusal::RegistrationUnconfirmed);
         }
         // Nobody logs in at an actor or a default audience, so their own `providers` do not count.
-        let is_closed_to_provider = |other: &Client| matches!(&first, FirstFactor::Provider(name) if !self.social.has(entry, Some(other), name));
+        let is_closed_to_provider = |other: &Client| matches!(&first, FirstFactor::Provider(name) if !self.providers.has(entry, Some(other), name));
         if let Some(client) = client.filter(|_| point.uses_client()) {
             check_allowed(&entry.tenant, client, user, &facts.roles, request.grant.amr())?;
             request.grant = request.grant.left_to(entry, client)?;

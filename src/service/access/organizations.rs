@@ -2,22 +2,42 @@
 //!
 //! No node caches a membership, so every decision sees a removal.
 
-use hellojohn_control::TenantEntry;
-use hellojohn_control::documents::{Client, ClientOrganizations, SourceKey};
+use hellojohn_control::documents::{Client, ClientOrganizations, OrganizationSettings, SourceKey};
+use hellojohn_control::{Slug, TenantEntry};
 use hellojohn_domain::accounts::user::UserId;
 use hellojohn_domain::login::first_factor::FirstFactor;
 use hellojohn_domain::organizations::{
-    OrganizationChoice, OrganizationId, OrganizationMembership, OrganizationRef,
+    Organization, OrganizationChoice, OrganizationId, OrganizationMembership, OrganizationRef,
 };
 use hellojohn_store::UnitOfWork;
 use uuid::Uuid;
 
-use super::{AccessPolicy, AccessRefusal, AccessRequest, AccountFacts};
-use crate::organizations::BoundSource;
-use crate::{Principal, Result};
+use super::{AccessPolicy, AccessRefusal, AccessRequest, AccountFacts, BoundSource, Grant};
+use crate::Result;
 
 /// Most organizations that a user is offered. A request can name any other.
 const MAX_CHOICES: usize = 200;
+
+/// A member's rights in one organization, as the access decision has found them.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct OrganizationClaims {
+    pub id: OrganizationId,
+    pub slug: Slug,
+    /// They are no roles of the tenant.
+    pub roles: Vec<String>,
+    pub permissions: Vec<String>,
+}
+
+impl OrganizationClaims {
+    pub(super) fn of(
+        settings: &OrganizationSettings,
+        organization: &Organization,
+        roles: Vec<String>,
+    ) -> Self {
+        let permissions = settings.permissions_of(&roles);
+        Self { id: organization.id, slug: organization.slug.clone(), roles, permissions }
+    }
+}
 
 /// The organization whose provider or directory has authenticated the user.
 fn organization_of_login(entry: &TenantEntry, first: &FirstFactor) -> Option<OrganizationId> {
@@ -26,18 +46,14 @@ fn organization_of_login(entry: &TenantEntry, first: &FirstFactor) -> Option<Org
     Some(source.organization_id().map_or(OrganizationId(Uuid::nil()), |(id, _)| id))
 }
 
-/// The one organization that the principal can open, if its login or its client confines it.
-///
-/// # Errors
-/// `invalid_token` if it is no user's.
+/// The one organization that the grant can open, if its login or its client confines it.
 pub(crate) fn only_organization(
     entry: &TenantEntry,
-    principal: &Principal,
-) -> Result<Option<OrganizationId>> {
-    let (grant, client) =
-        (principal.grant.get()?, principal.client_id.as_deref().and_then(|id| entry.clients.get(id)));
+    grant: &Grant,
+    client: Option<&Client>,
+) -> Option<OrganizationId> {
     let of_login = FirstFactor::from_amr(grant.amr()).and_then(|first| organization_of_login(entry, &first));
-    Ok(of_login.or_else(|| grant.confinement(client.map(AsRef::as_ref))))
+    of_login.or_else(|| grant.confinement(client))
 }
 
 /// The organization's providers with `ssoOnly`. One that is still being set up demands nothing.

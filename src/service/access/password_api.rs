@@ -4,9 +4,7 @@ use hellojohn_control::Timestamp;
 use hellojohn_control::documents::{AuthMethod, Client, ClientType};
 use hellojohn_domain::applications::client_kind::is_grant_of_service;
 
-use super::Grant;
-use crate::oauth::client_authentication::has_secret;
-use crate::oauth::{ClientProof, PresentedClient};
+use super::{ClientProof, Grant, PresentedClient, has_secret};
 use crate::{Code, Error, Result};
 
 /// The password grant asks for a delegated grant, and our own API for all rights of the user.

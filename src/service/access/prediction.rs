@@ -16,7 +16,7 @@ use super::{
     AccessPoint, AccessPolicy, AccessRequest, AccountFacts, UserCohort, login_methods_of, read_all_cohorts,
 };
 use crate::user_store::UserStores;
-use crate::{AdminTask, Principal, Result};
+use crate::{AdminTask, Result};
 
 /// How long one request counts, for all its tenants together.
 pub(crate) const PREDICTION_TIME: Duration = Duration::from_secs(10);
@@ -30,16 +30,16 @@ pub enum AccountLoss {
 }
 
 impl AccessPolicy {
-    /// For a change of the tenant or of its clients.
+    /// For a change of the tenant or of its clients. `author` is who makes it, if their account is in this tenant.
     pub(crate) async fn predict(
         &self,
         stores: &UserStores,
         before: &TenantEntry,
         after: &TenantEntry,
-        author: &Principal,
+        author: Option<UserId>,
         deadline: Instant,
     ) -> PredictedAccess {
-        let count = self.compare_states(stores, before, after, account_of(author, before));
+        let count = self.compare_states(stores, before, after, author);
         within(deadline, Box::pin(count)).await
     }
 
@@ -48,11 +48,12 @@ impl AccessPolicy {
         &self,
         stores: &UserStores,
         entry: &TenantEntry,
-        (user, loss): (UserId, &AccountLoss),
-        author: &Principal,
+        user: UserId,
+        loss: &AccountLoss,
+        author: Option<UserId>,
         deadline: Instant,
     ) -> PredictedAccess {
-        let count = self.compare_accounts(stores, entry, user, loss, account_of(author, entry));
+        let count = self.compare_accounts(stores, entry, user, loss, author);
         within(deadline, Box::pin(count)).await
     }
 
@@ -169,11 +170,6 @@ async fn within(deadline: Instant, count: impl Future<Output = Result<PredictedA
         Err(_) => format!("counting took more than {} seconds", PREDICTION_TIME.as_secs()),
     };
     PredictedAccess { not_counted: Some(why), ..PredictedAccess::default() }
-}
-
-/// The caller's account, if it is in this tenant.
-fn account_of(caller: &Principal, entry: &TenantEntry) -> Option<UserId> {
-    caller.subject.parse().ok().filter(|_| caller.tenant == entry.tenant.slug.as_str())
 }
 
 /// The clients whose decision can differ. A change of the tenant touches all.

@@ -11,8 +11,8 @@ use hellojohn_domain::login::first_factor::FirstFactor;
 use hellojohn_store::UnitOfWork;
 
 use super::AccountChanges;
+use crate::access::BoundSource;
 use crate::audit::AuditChanges;
-use crate::organizations::BoundSource;
 use crate::{Code, Error, Result};
 
 /// Who changes an email address.

@@ -37,9 +37,10 @@ use super::audit::{AccountAction, AccountEvent, AdminAction, AdminEvent, Adminis
 use super::login::LoginService;
 use super::user_store::UserStores;
 use super::{AdminRights, Code, Principal, Result};
-use crate::access::{AccessPoint, AccessPolicy, AccessRefusal, AccessVerdict, AllowedAccess, FactSource};
+use crate::access::{
+    AccessPoint, AccessPolicy, AccessRefusal, AccessVerdict, AllowedAccess, FactSource, invalid_token,
+};
 use crate::sessions::BrowserUser;
-use crate::tokens::authenticator::invalid_token;
 use crate::tokens::break_glass;
 
 /// The console as a client in security events. No tenant can take this name.

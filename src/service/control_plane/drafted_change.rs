@@ -52,10 +52,10 @@ impl ControlPlaneService {
             DraftedChange::Account(user, loss) => {
                 return Ok(self
                     .access
-                    .predict_account_loss(stores, &before, (user, &loss), author, deadline)
+                    .predict_account_loss(stores, &before, user, &loss, author.account_in(&before), deadline)
                     .await);
             }
         }
-        Ok(self.access.predict(stores, &before, &after, author, deadline).await)
+        Ok(self.access.predict(stores, &before, &after, author.account_in(&before), deadline).await)
     }
 }

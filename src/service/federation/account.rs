@@ -18,13 +18,12 @@ use hellojohn_store::pg::sources::identities::{NewIdentity, ProviderLink, Provid
 
 use super::FederationService;
 use super::profile::{describe, follow_names, profile_of};
-use crate::access::{AccessPolicy, check_status};
+use crate::access::{AccessPolicy, BoundSource, check_status};
 use crate::accounts::attributes::exclude_provisioned;
 use crate::accounts::creation::{AccountOrigin, create_account};
 use crate::accounts::default_groups::is_in_registration_domains;
 use crate::audit::{AccountAction, AccountEvent};
 use crate::delivery::mail::Recipient;
-use crate::organizations::BoundSource;
 use crate::request::limits::LimitedAction;
 use crate::sources::linker::{EmailClaim, find_provider_link};
 use crate::sources::mapped_attributes::follow_attributes;

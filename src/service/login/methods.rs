@@ -8,8 +8,7 @@ use hellojohn_control::documents::{Client, SocialProvider, SourceKey};
 use hellojohn_domain::login::first_factor::{FirstFactor, PASSWORD};
 
 use super::LoginService;
-use crate::access::check_client;
-use crate::sources::providers::GOOGLE;
+use crate::access::{GOOGLE, check_client};
 
 /// A way to log in that the login page offers.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -61,7 +60,7 @@ impl LoginService {
         found.extend(
             providers
                 .find(SourceKey::Button(false))
-                .filter(|(name, _)| social.has(entry, client, name))
+                .filter(|(name, _)| social.open.has(entry, client, name))
                 .take(2),
         );
         let mut names: Vec<&str> = match client {
@@ -72,7 +71,7 @@ impl LoginService {
             None => {
                 found.extend(providers.find(SourceKey::Button(true)));
                 let own = found.into_keys().map(String::as_str);
-                let google = social.has_google() && !providers.contains_key(GOOGLE);
+                let google = social.open.has_google() && !providers.contains_key(GOOGLE);
                 std::iter::once(PASSWORD).chain(own).chain(google.then_some(GOOGLE)).collect()
             }
         };

@@ -23,12 +23,11 @@ use hellojohn_store::UnitOfWork;
 use super::LoginService;
 use super::terms::find_open_terms;
 use crate::access::{
-    AccessPoint, AccessRefusal, AccountFacts, AllowedGrant, FactSource, organization_choices,
+    AccessPoint, AccessRefusal, AccountFacts, AllowedGrant, BoundSource, FactSource, organization_choices,
 };
 use crate::audit::{AccountAction, AccountEvent, AuditedError, AuditedResult, report_login};
 use crate::factors::{SecondFactorProof, VerifiedFactor, trusted_device};
 use crate::login::pending_login::MfaRequired;
-use crate::organizations::BoundSource;
 use crate::request::login_target::LoginTarget;
 use crate::sessions::NewSession;
 use crate::{Code, Error};

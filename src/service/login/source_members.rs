@@ -6,8 +6,8 @@ use hellojohn_store::UnitOfWork;
 
 use super::LoginService;
 use crate::Result;
+use crate::access::BoundSource;
 use crate::audit::{AdminEvent, Administrator, Requester};
-use crate::organizations::BoundSource;
 
 impl LoginService {
     /// Makes the user of a login a member of the source's organization, with the roles that the user's groups give.

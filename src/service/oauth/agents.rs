@@ -12,7 +12,8 @@ use hellojohn_control::documents::Client;
 use hellojohn_domain::audit::truncate_visible;
 
 use super::client_authentication::{check_enabled, invalid_client};
-use super::{ClientProof, OAuthService, PresentedClient, TenantHint};
+use super::{OAuthService, TenantHint};
+use crate::access::{ClientProof, PresentedClient};
 use crate::request::login_target::TenantClient;
 use crate::{Code, Error, Result};
 

@@ -8,18 +8,20 @@ use hellojohn_crypto::api_key::ApiKeySecret;
 use hellojohn_crypto::jwt::{AccessClaims, KeyConfirmation};
 use hellojohn_crypto::opaque_token::OpaqueToken;
 use hellojohn_domain::accounts::user::User;
+use hellojohn_domain::oauth::consent::join_scopes;
 use hellojohn_domain::sessions::refresh_token::TokenHash;
 use serde::Serialize;
 use serde_json::{Map, Value};
 use subtle::ConstantTimeEq as _;
 
-use super::{ClientProof, OAuthService, PresentedClient, TenantHint};
-use crate::access::{AccessPoint, AccessRequest, FactSource, Grant};
+use super::{OAuthService, TenantHint};
+use crate::access::{
+    AccessPoint, AccessRequest, ClientProof, FactSource, Grant, PresentedClient, invalid_token,
+};
 use crate::request::dpop::token_type_of;
 use crate::request::login_target::TenantClient;
 use crate::sessions::start::may_refresh;
-use crate::tokens::authenticator::invalid_token;
-use crate::tokens::{join_scopes, renew_organization_claims, user_claims};
+use crate::tokens::{renew_organization_claims, user_claims};
 use crate::{Code, Error, Result};
 
 /// The caller.

@@ -39,7 +39,6 @@ pub use authorize::outcome::{
 pub use authorize::pushed_request::PushedRequestUri;
 pub use authorize::{AuthorizeInput, ConsentButton};
 pub use client_authentication::short_secret::ProvenSecrets;
-pub use client_authentication::{ClientProof, PresentedClient};
 pub(crate) use forward_auth::site_headers;
 pub use forward_auth::{ProtectedSite, ProxiedUser};
 pub use grants::RequestedGrant;

@@ -3,7 +3,8 @@
 use hellojohn_control::ClientId;
 use hellojohn_crypto::opaque_token::OpaqueToken;
 
-use super::{OAuthService, PresentedClient, TenantHint};
+use super::{OAuthService, TenantHint};
+use crate::access::PresentedClient;
 use crate::audit::Requester;
 use crate::{Code, Error, Result};
 

@@ -7,7 +7,8 @@ use hellojohn_crypto::opaque_token::OpaqueToken;
 use hellojohn_crypto::paseto::is_paseto;
 use hellojohn_domain::sessions::refresh_token::{RevocationReason, TokenHash};
 
-use super::{OAuthService, PresentedClient, TenantHint};
+use super::{OAuthService, TenantHint};
+use crate::access::PresentedClient;
 use crate::audit::{AccountAction, AccountEvent, AuditOutcome, Requester};
 use crate::request::login_target::TenantClient;
 use crate::{Code, Error, Result};

@@ -11,10 +11,9 @@ use hellojohn_domain::roles::role::Role;
 use hellojohn_store::UnitOfWork;
 use serde_json::Value;
 
-use super::{ClientProof, Introspection, IntrospectionCaller, OAuthService, PresentedClient, TenantHint};
-use crate::access::{check_account, check_tenant};
+use super::{Introspection, IntrospectionCaller, OAuthService, TenantHint};
+use crate::access::{ClientProof, OrganizationClaims, PresentedClient, check_account, check_tenant};
 use crate::request::dpop::check_bearer_use;
-use crate::tokens::OrganizationClaims;
 use crate::tokens::rights_claims::RightsClaims;
 use crate::{AdminRights, AdminTask, Code, Error, Result};
 

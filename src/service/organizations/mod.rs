@@ -28,7 +28,7 @@ pub use invitations::{InvitationId, OrganizationManager};
 pub use locked::{LastOwner, LockedOrganization};
 pub(crate) use member_login::MemberLogin;
 pub use own_organizations::MemberSession;
-pub(crate) use sources::{BoundSource, lock_organizations_first, take_mapped_roles};
+pub(crate) use sources::{lock_organizations_first, take_mapped_roles};
 
 use crate::access::AccessPolicy;
 use crate::accounts::AccountChanges;

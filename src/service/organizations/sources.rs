@@ -3,119 +3,19 @@
 //! It adds members, gives them roles there, and ends memberships. `AccessPolicy::source_reaches` says which accounts it may
 //! log in to or change. The caller must have locked the member's account.
 
-use std::collections::BTreeMap;
-
 use hellojohn_control::Timestamp;
-use hellojohn_control::documents::{OrganizationSettings, SourceKind, Tenant, source_name};
-use hellojohn_domain::accounts::email::Email;
+use hellojohn_control::documents::{OrganizationSettings, Tenant};
 use hellojohn_domain::accounts::user::UserId;
 use hellojohn_domain::audit::AdminAction;
-use hellojohn_domain::login::first_factor::FirstFactor;
-use hellojohn_domain::organizations::{
-    Organization, OrganizationId, OrganizationMember, OrganizationMembership,
-};
+use hellojohn_domain::organizations::{OrganizationId, OrganizationMember, OrganizationMembership};
 use hellojohn_domain::roles::role::Role;
 use hellojohn_store::UnitOfWork;
 
 use super::{LastOwner, LockedOrganization};
-use crate::{Code, Error, Result};
+use crate::access::BoundSource;
+use crate::{Code, Result};
 
-/// A source that belongs to an organization.
-#[derive(Debug, Clone, Copy)]
-pub(crate) struct BoundSource<'a> {
-    pub(crate) tenant: &'a Tenant,
-    pub(crate) kind: SourceKind,
-    pub(crate) name: &'a str,
-    organization: &'a str,
-    /// What an administrator has granted.
-    domains: &'a [String],
-    group_roles: &'a BTreeMap<String, String>,
-}
-
-impl<'a> BoundSource<'a> {
-    /// The source with this name, if it belongs to an organization.
-    pub(crate) fn find(tenant: &'a Tenant, kind: SourceKind, name: &str) -> Option<Self> {
-        let settings = &tenant.settings;
-        let (name, organization, domains, group_roles) = match kind {
-            SourceKind::Provider => {
-                let (name, own) = settings.social_providers.get_key_value(name)?;
-                let group_roles = own.saml.as_ref().map_or(&own.group_roles, |saml| &saml.group_roles);
-                let trusted = &own.trusted_email_domains;
-                (
-                    name,
-                    &own.organization,
-                    if trusted.is_empty() { &own.hosted_domains } else { trusted },
-                    group_roles,
-                )
-            }
-            SourceKind::Directory => {
-                let (name, own) = settings.directories.get_key_value(name)?;
-                (name, &own.organization, &own.domains, &own.group_roles)
-            }
-            SourceKind::Scim => {
-                let (name, own) = settings.scim_sources.get_key_value(name)?;
-                (name, &own.organization, &own.domains, &own.group_roles)
-            }
-        };
-        Some(Self { tenant, kind, name, organization: organization.as_deref()?, domains, group_roles })
-    }
-
-    /// The source of a login, if it belongs to an organization.
-    pub(crate) fn of_login(tenant: &'a Tenant, first: &FirstFactor) -> Option<Self> {
-        match first {
-            FirstFactor::Provider(name) => Self::find(tenant, SourceKind::Provider, name),
-            FirstFactor::Directory(name) => Self::find(tenant, SourceKind::Directory, name),
-            FirstFactor::Password | FirstFactor::MailCode | FirstFactor::Passkey => None,
-        }
-    }
-
-    /// Whether the email address lies in a granted domain. Without domains, none does.
-    pub(crate) fn is_granted(&self, email: &Email) -> bool {
-        let own = email.key().rsplit('@').next().unwrap_or_default();
-        self.domains.iter().any(|domain| domain.eq_ignore_ascii_case(own))
-    }
-
-    /// `None` while the tenant has organizations off.
-    pub(crate) fn organization_id(&self) -> Option<(OrganizationId, &'a OrganizationSettings)> {
-        OrganizationId::parse(self.organization).ok().zip(self.tenant.settings.organizations.as_ref())
-    }
-
-    /// `None` if it was deleted, or if the tenant has organizations off.
-    pub(crate) async fn read_organization(&self, work: &mut UnitOfWork) -> Result<Option<Organization>> {
-        let Some((id, _)) = self.organization_id() else { return Ok(None) };
-        Ok(work.organizations().find(&id.into()).await?)
-    }
-
-    pub(crate) async fn is_open(&self, work: &mut UnitOfWork) -> Result<bool> {
-        Ok(self.read_organization(work).await?.as_ref().is_some_and(Organization::is_active))
-    }
-
-    /// # Errors
-    /// `provider_not_allowed` unless the organization is active.
-    pub(crate) async fn check_open(&self, work: &mut UnitOfWork) -> Result<()> {
-        if self.is_open(work).await? {
-            return Ok(());
-        }
-        Err(Error::new(Code::ProviderNotAllowed)
-            .detail("the organization of this login method is disabled or deleted"))
-    }
-
-    /// As [`Self::check_open`]. Disabling the organization then waits for `work`, and so finds the session that it stores.
-    pub(crate) async fn keep_open(&self, work: &mut UnitOfWork) -> Result<()> {
-        if let Some((id, _)) = self.organization_id() {
-            work.organizations().begin_login(id).await?;
-        }
-        self.check_open(work).await
-    }
-
-    /// Each group with the role that it gives. Roles that the tenant has not declared are left out.
-    pub(crate) fn mapped_roles(&self) -> Vec<(&'a str, String)> {
-        let Some((_, settings)) = self.organization_id() else { return Vec::new() };
-        let mapped =
-            self.group_roles.iter().map(|(group, role)| (group.as_str(), role.trim().to_ascii_lowercase()));
-        mapped.filter(|(_, role)| settings.has_role(role)).collect()
-    }
-
+impl BoundSource<'_> {
     /// The source vouches for the user now: the user is a member, also after a removal. Returns what has changed.
     pub(crate) async fn admit(
         &self,
@@ -158,19 +58,6 @@ impl<'a> BoundSource<'a> {
         let locked = LockedOrganization::lock(work, self.tenant, &member.organization_id.into(), now).await?;
         locked.remove_member(work, user, LastOwner::MayGo).await?;
         Ok(true)
-    }
-
-    /// Whether the provider with this id belongs to the same organization.
-    pub(crate) fn is_beside_provider(&self, id: &str) -> bool {
-        Self::find(self.tenant, SourceKind::Provider, source_name(id))
-            .is_some_and(|own| own.organization == self.organization)
-    }
-
-    /// Whether the user is a member of another organization, also of a disabled one.
-    pub(crate) async fn is_member_elsewhere(&self, work: &mut UnitOfWork, user: UserId) -> Result<bool> {
-        let own = OrganizationId::parse(self.organization).ok();
-        let memberships = work.organizations().of_user(user, None, 2).await?;
-        Ok(memberships.iter().any(|membership| Some(membership.organization.id) != own))
     }
 
     async fn read_member(&self, work: &mut UnitOfWork, user: UserId) -> Result<Option<OrganizationMember>> {

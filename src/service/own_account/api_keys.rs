@@ -18,7 +18,7 @@ use super::{OwnAccountService, event};
 use crate::access::resources::{allows_scope_at_any, find_allowed};
 use crate::access::{
     AccessPoint, AccessRefusal, AccessRequest, AccountFacts, FactSource, Grant, GrantWidening,
-    only_organization, organization_choices,
+    organization_choices,
 };
 use crate::audit::{AccountAction, AccountEvent, Requester};
 use crate::sessions::api_keys::{ListedApiKeys, read_api_keys};
@@ -49,7 +49,7 @@ impl OwnAccountService {
         let entry = self.0.plane.view().tenant(&token_user.tenant).cloned().ok_or(Code::InvalidToken)?;
         let owner = (&*entry.tenant, token_user.user);
         let mut keys = read_api_keys(&mut work, owner, ListedApiKeys::Live, self.0.clock.now()).await?;
-        if let Some(only) = only_organization(&entry, principal)? {
+        if let Some(only) = principal.only_organization(&entry)? {
             keys.retain(|key| key.organization.as_ref().is_none_or(|organization| organization.id == only));
         }
         Ok(keys)
@@ -172,7 +172,7 @@ impl OwnAccountService {
         let (token_user, mut work) = self.begin(principal).await?;
         work.users().find_for_update(token_user.user).await?;
         let entry = self.0.plane.view().tenant(&token_user.tenant).cloned().ok_or(Code::InvalidToken)?;
-        if let Some(only) = only_organization(&entry, principal)?
+        if let Some(only) = principal.only_organization(&entry)?
             && let Some(family) = work.refresh_tokens().find_family(FamilyId(key.0)).await?
             && family.organization.is_some_and(|organization| organization != only)
         {

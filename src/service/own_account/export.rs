@@ -6,7 +6,6 @@ use data_encoding::BASE64;
 use hellojohn_domain::users::export::UserExport;
 
 use super::OwnAccountService;
-use crate::access::only_organization;
 use crate::{Code, Error, Principal, RateLimit, Result};
 
 /// Exports of one user within [`WINDOW`], at all nodes together.
@@ -19,7 +18,7 @@ impl OwnAccountService {
     pub async fn export_own_data(&self, principal: &Principal) -> Result<UserExport> {
         let (token_user, mut work) = self.begin(principal).await?;
         let entry = self.0.plane.view().tenant(&token_user.tenant).cloned().ok_or(Code::InvalidToken)?;
-        if let Some(own) = only_organization(&entry, principal)? {
+        if let Some(own) = principal.only_organization(&entry)? {
             let memberships = work.organizations().of_user(token_user.user, None, 2).await?;
             if memberships.iter().any(|membership| membership.organization.id != own) {
                 let detail = "the export covers all organizations of the user, and this login reaches only one; \

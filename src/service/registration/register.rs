@@ -12,7 +12,7 @@ use hellojohn_store::RequestScope;
 use serde_json::{Map, Value};
 
 use super::RegistrationService;
-use crate::access::{check_password_api, is_in_sso_only_domain};
+use crate::access::{PresentedClient, check_password_api, is_in_sso_only_domain};
 use crate::accounts::attributes::check_registered_attributes;
 use crate::accounts::creation::{AccountOrigin, create_account};
 use crate::accounts::default_groups::is_in_registration_domains;
@@ -23,7 +23,6 @@ use crate::login::constant_time::with_constant_time;
 use crate::login::directory::is_of_directory;
 use crate::login::parse_password;
 use crate::login::sequence::{LoginOutcome, SecondFactorInput, VerifiedLogin};
-use crate::oauth::PresentedClient;
 use crate::request::limits::{LimitedAccount, LimitedAction};
 use crate::request::login_target::{BrowserTarget, LoginTarget, RequestedTokens, TenantClient};
 use crate::sessions::NewSession;

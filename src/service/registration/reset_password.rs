@@ -10,13 +10,12 @@ use hellojohn_store::pg::accounts::mail_tokens::ResetToken;
 
 use super::RegistrationService;
 use super::mailed_token::{MailedToken, event};
-use crate::access::check_password_api;
+use crate::access::{PresentedClient, check_password_api};
 use crate::accounts::PasswordUpdate;
 use crate::accounts::fields::{FieldErrors, password_policy_of};
 use crate::audit::{AccountAction, AccountEvent, Requester};
 use crate::login::parse_password;
 use crate::login::sequence::{LoginOutcome, SecondFactorInput, VerifiedLogin};
-use crate::oauth::PresentedClient;
 use crate::organizations::lock_organizations_first;
 use crate::request::limits::LimitedAction;
 use crate::request::login_target::{LoginTarget, RequestedTokens, TenantClient};

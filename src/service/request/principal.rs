@@ -4,10 +4,10 @@ use std::fmt::Debug;
 use std::future::ready;
 
 use futures::future::BoxFuture;
-use hellojohn_control::Timestamp;
+use hellojohn_control::{TenantEntry, Timestamp};
 
 use super::presenter::Presenter;
-use crate::access::Grant;
+use crate::access::{Grant, only_organization};
 use crate::error::Result;
 use crate::{AdminRights, Code};
 
@@ -53,7 +53,9 @@ impl PrincipalGrant {
     }
 }
 
+use hellojohn_domain::accounts::user::UserId;
 pub use hellojohn_domain::oauth::consent::{ACCOUNT_SCOPE, ADMIN_SCOPE};
+use hellojohn_domain::organizations::OrganizationId;
 
 impl Principal {
     /// Whether the token carries `scope`.
@@ -64,6 +66,20 @@ impl Principal {
     /// Whether the token may do what only the account's owner may do.
     pub fn acts_as_owner(&self) -> bool {
         !self.delegated || self.has_scope(ACCOUNT_SCOPE)
+    }
+
+    /// The principal's account, if it is in this tenant.
+    pub(crate) fn account_in(&self, entry: &TenantEntry) -> Option<UserId> {
+        self.subject.parse().ok().filter(|_| self.tenant == entry.tenant.slug.as_str())
+    }
+
+    /// The one organization that the principal can open, if its login or its client confines it.
+    ///
+    /// # Errors
+    /// `invalid_token` if it is no user's.
+    pub(crate) fn only_organization(&self, entry: &TenantEntry) -> Result<Option<OrganizationId>> {
+        let client = self.client_id.as_deref().and_then(|id| entry.clients.get(id));
+        Ok(only_organization(entry, self.grant.get()?, client.map(AsRef::as_ref)))
     }
 
     /// The name of this principal in commands and audit records: `tenant/subject`, or `tenant/client:name` for a

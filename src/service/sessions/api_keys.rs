@@ -19,10 +19,9 @@ use hellojohn_store::UnitOfWork;
 
 use super::Sessions;
 use crate::access::{
-    AccessPoint, AccessRefusal, AccessRequest, AllowedGrant, FactSource, Grant, check_tenant,
+    AccessPoint, AccessRefusal, AccessRequest, AllowedGrant, FactSource, Grant, check_tenant, invalid_token,
 };
 use crate::tokens::AuthorizedGrant;
-use crate::tokens::authenticator::invalid_token;
 use crate::tokens::rights_claims::RightsClaims;
 use crate::{Code, Result};
 

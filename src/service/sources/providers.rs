@@ -8,18 +8,15 @@ use hellojohn_cluster::Sealing;
 use hellojohn_config::Config;
 use hellojohn_connectors::outbound::OutboundClient;
 use hellojohn_connectors::providers::{Provider, ProviderClient, defaults_of};
-use hellojohn_control::documents::{Client, SecretField, SocialKind, SocialProvider, SourceKind};
-use hellojohn_control::{ClientId, Slug, TenantEntry};
+use hellojohn_control::documents::{SecretField, SocialKind, SocialProvider, SourceKind};
+use hellojohn_control::{Slug, TenantEntry};
 use hellojohn_crypto::CipherFailure;
 use hellojohn_crypto::sealed_state::StateSealer;
 use hellojohn_crypto::secret::SecretString;
-use hellojohn_domain::login::first_factor::FirstFactor;
 use hellojohn_domain::runtime::clock::Clock;
 
+use crate::access::{GOOGLE, OpenProviders, ProviderOwner};
 use crate::{Code, Error, Result};
-
-/// The name of the installation's provider.
-pub(crate) const GOOGLE: &str = "google";
 
 /// The URL that a tenant's provider sends users back to.
 pub fn provider_redirect_uri(public_url: &str, tenant: &Slug, name: &str) -> String {
@@ -29,29 +26,18 @@ pub fn provider_redirect_uri(public_url: &str, tenant: &Slug, name: &str) -> Str
 /// The identity providers, and what logins there need.
 #[derive(Debug)]
 pub struct SocialLogins {
+    /// Who may use which provider.
+    pub(crate) open: OpenProviders,
     pub(crate) client: ProviderClient,
     /// Encrypts the state of a login for the `state` parameter.
     pub(crate) state_sealer: StateSealer,
     /// How long a login code is valid.
     pub(crate) code_ttl: Duration,
     sealing: Sealing,
-    google: Option<InstallationGoogle>,
+    /// The Google of the installation (`GOOGLE_*`).
+    google: Option<Provider>,
     /// Our public URL, for redirect URIs.
     public_url: String,
-}
-
-/// The Google of the installation (`GOOGLE_*`).
-#[derive(Debug)]
-struct InstallationGoogle {
-    provider: Provider,
-    tenants: Vec<Slug>,
-    clients: Vec<ClientId>,
-}
-
-/// A provider by its owner.
-enum ProviderOwner<'a> {
-    Tenant(&'a SocialProvider),
-    Installation(&'a InstallationGoogle),
 }
 
 impl SocialLogins {
@@ -67,26 +53,24 @@ impl SocialLogins {
     ) -> std::result::Result<Self, CipherFailure> {
         let social = &config.social;
         let secret = social.google_client_secret.as_ref().map(|secret| SecretString::from(secret.expose()));
-        let google = social.google_client_id.clone().filter(|_| social.google_enabled);
-        let google = google.map(|client_id| InstallationGoogle {
-            provider: Provider {
-                name: GOOGLE.to_owned(),
-                id: GOOGLE.to_owned(),
-                settings: SocialProvider {
-                    kind: SocialKind::Google,
-                    issuer: Some(social.google_issuer.as_str().to_owned()),
-                    client_id,
-                    scopes: social.google_scopes.clone(),
-                    ..SocialProvider::default()
-                },
-                client_secret: secret,
-                redirect_uri: social.google_redirect_url.as_str().to_owned(),
-                tenant: None,
+        let open = OpenProviders::new(config);
+        let google = social.google_client_id.clone().filter(|_| open.has_google());
+        let google = google.map(|client_id| Provider {
+            name: GOOGLE.to_owned(),
+            id: GOOGLE.to_owned(),
+            settings: SocialProvider {
+                kind: SocialKind::Google,
+                issuer: Some(social.google_issuer.as_str().to_owned()),
+                client_id,
+                scopes: social.google_scopes.clone(),
+                ..SocialProvider::default()
             },
-            tenants: social.google_allowed_tenants.clone(),
-            clients: social.google_allowed_clients.clone(),
+            client_secret: secret,
+            redirect_uri: social.google_redirect_url.as_str().to_owned(),
+            tenant: None,
         });
         Ok(Self {
+            open,
             client: ProviderClient::new(outbound, clock),
             state_sealer: StateSealer::new(&config.keys.secretbox_keys(), b"hellojohn/login-at-provider/v1")?,
             sealing,
@@ -96,46 +80,15 @@ impl SocialLogins {
         })
     }
 
-    /// Whether the installation has a Google of its own.
-    pub(crate) fn has_google(&self) -> bool {
-        self.google.is_some()
-    }
-
-    fn owner<'a>(&'a self, entry: &'a TenantEntry, name: &str) -> Option<ProviderOwner<'a>> {
-        // A name that `amr` reserves is never a provider.
-        FirstFactor::provider(name)?;
-        match entry.tenant.settings.social_providers.get(name) {
-            // A disabled one counts, too: it hides the installation's provider.
-            Some(own) => own.enabled.then_some(ProviderOwner::Tenant(own)),
-            None => {
-                let google = self.google.as_ref().filter(|_| name == GOOGLE);
-                let is_for = |google: &&InstallationGoogle| {
-                    google.tenants.is_empty() || google.tenants.contains(&entry.tenant.slug)
-                };
-                google.filter(is_for).map(ProviderOwner::Installation)
-            }
-        }
-    }
-
-    /// Whether the tenant has this provider and the client may use it. Without a client, whether all clients may.
-    pub(crate) fn has(&self, entry: &TenantEntry, client: Option<&Client>, name: &str) -> bool {
-        let clients = match self.owner(entry, name) {
-            Some(ProviderOwner::Tenant(own)) => &own.allowed_clients,
-            Some(ProviderOwner::Installation(google)) => &google.clients,
-            None => return false,
-        };
-        clients.is_empty() || client.is_some_and(|client| clients.contains(&client.client_id))
-    }
-
     /// The provider with this name.
     ///
     /// # Errors
     /// `provider_not_allowed` if there is none; `internal` if our client secret does not open.
     pub(crate) fn provider(&self, entry: &TenantEntry, name: &str) -> Result<Provider> {
-        let own = match self.owner(entry, name).ok_or(Code::ProviderNotAllowed)? {
+        let own = match self.open.owner(entry, name).ok_or(Code::ProviderNotAllowed)? {
             ProviderOwner::Tenant(own) => own,
-            ProviderOwner::Installation(google) => {
-                let mut provider = google.provider.clone();
+            ProviderOwner::Installation(_) => {
+                let mut provider = self.google.clone().ok_or(Code::ProviderNotAllowed)?;
                 // The browser must return to the host that has the cookie of its login.
                 if let Some(url) = &entry.tenant.settings.public_url {
                     provider.redirect_uri = format!("{url}/v1/auth/social/{GOOGLE}/callback");
@@ -183,7 +136,7 @@ impl SocialLogins {
 
     /// The kind of a provider.
     pub(crate) fn kind(&self, entry: &TenantEntry, name: &str) -> Option<SocialKind> {
-        Some(match self.owner(entry, name)? {
+        Some(match self.open.owner(entry, name)? {
             ProviderOwner::Tenant(own) => own.kind,
             ProviderOwner::Installation(_) => SocialKind::Google,
         })

@@ -18,7 +18,8 @@ use hellojohn_domain::runtime::rng::{self, Rng};
 use serde_json::{Map, json};
 
 use super::SYS_CLAIM;
-use super::authenticator::{claimed_rights, invalid_token, principal_of, token_refused};
+use super::authenticator::{claimed_rights, principal_of, token_refused};
+use crate::access::invalid_token;
 use crate::request::principal::Principal;
 use crate::{AdminRights, Result};
 

@@ -4,10 +4,11 @@ use hellojohn_control::documents::Client;
 use hellojohn_control::{TenantEntry, Timestamp, View};
 use hellojohn_crypto::jwt::{API_KEY_CLAIM, AccessClaims, KeyConfirmation, SKEW_SECS};
 use hellojohn_crypto::signer::SignError;
+use hellojohn_domain::oauth::consent::join_scopes;
 use serde_json::{Map, Value};
 
 use super::organization_claims::set_organization_claims;
-use super::{AccessToken, IssueError, TokenIssuer, acr_of, drop_longest_right, join_scopes};
+use super::{AccessToken, IssueError, TokenIssuer, acr_of, drop_longest_right};
 use crate::Result;
 use crate::access::AllowedGrant;
 use crate::access::client_tokens::new_token_id;

@@ -31,6 +31,7 @@ use hellojohn_crypto::signer::{KeyOpener, SignError, SigningKeyHandle};
 use hellojohn_domain::accounts::user::User;
 use hellojohn_domain::factors::mfa::{LOA_ONE, LOA_TWO};
 use hellojohn_domain::login::provider_mfa::counts_as_mfa;
+use hellojohn_domain::oauth::consent::join_scopes;
 use hellojohn_domain::roles::held_roles::visible_roles;
 use hellojohn_domain::roles::role::{Permission, Role};
 use hellojohn_domain::runtime::rng::{self, Rng};
@@ -38,13 +39,12 @@ use hellojohn_domain::sessions::refresh_token::TokenFamily;
 use serde_json::{Map, Value, json};
 
 pub use self::id_token::id_alg;
-pub use self::organization_claims::OrganizationClaims;
 pub(crate) use self::organization_claims::renew_organization_claims;
 pub use self::refresh_cookie::RefreshCookieTerms;
 use self::rights_claims::RightsClaims;
 use super::{Code, Error, Result};
-use crate::access::AllowedGrant;
 use crate::access::client_tokens::new_token_id;
+use crate::access::{AllowedGrant, OrganizationClaims};
 use crate::request::dpop::token_type_of;
 use crate::request::principal::ADMIN_SCOPE;
 
@@ -511,11 +511,6 @@ fn audience(grant: &AllowedGrant, client_id: &str) -> Vec<String> {
 /// The authentication level for these methods.
 fn acr_of(entry: &TenantEntry, amr: &[String]) -> &'static str {
     if counts_as_mfa(&entry.tenant, amr) { LOA_TWO } else { LOA_ONE }
-}
-
-/// Formats the `scope` parameter (RFC 6749 §3.3).
-pub fn join_scopes(scope: &[ScopeName]) -> String {
-    scope.iter().map(ScopeName::as_str).collect::<Vec<_>>().join(" ")
 }
 
 /// The scopes of `wanted` that the client is registered for and that the tenant still has.

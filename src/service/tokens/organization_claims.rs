@@ -1,32 +1,14 @@
 //! What a token, an assertion or a proxy's header says about the user's organization.
 
 use hellojohn_control::Slug;
-use hellojohn_control::documents::{Client, ClientOrganizations, OrganizationField, OrganizationSettings};
+use hellojohn_control::documents::{Client, ClientOrganizations, OrganizationField};
 use hellojohn_crypto::jwt::ACT_CLAIM;
-use hellojohn_domain::organizations::{Organization, OrganizationId};
 use serde::Deserialize as _;
 use serde_json::{Map, Value, json};
 
-/// A member's rights in one organization, as the access decision has found them.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct OrganizationClaims {
-    pub id: OrganizationId,
-    pub slug: Slug,
-    /// They are no roles of the tenant.
-    pub roles: Vec<String>,
-    pub permissions: Vec<String>,
-}
+use crate::access::OrganizationClaims;
 
 impl OrganizationClaims {
-    pub(crate) fn of(
-        settings: &OrganizationSettings,
-        organization: &Organization,
-        roles: Vec<String>,
-    ) -> Self {
-        let permissions = settings.permissions_of(&roles);
-        Self { id: organization.id, slug: organization.slug.clone(), roles, permissions }
-    }
-
     /// Those among the claims of a user's live token. A client without organizations may use the names for its own claims.
     pub(crate) fn in_token(client: &Client, claims: &Map<String, Value>) -> Option<Self> {
         let get = |field: OrganizationField| claims.get(field.claim());

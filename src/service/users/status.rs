@@ -9,11 +9,11 @@ use hellojohn_store::UnitOfWork;
 use hellojohn_store::pg::sources::scim::ScimOwner;
 
 use super::UserService;
+use crate::access::BoundSource;
 use crate::accounts::expiry::check_account_does_not_outlast;
 use crate::accounts::lookup::{find_user, lock_user};
 use crate::accounts::status::disable_locked;
 use crate::audit::{AdminAction, AdminEvent, Administrator};
-use crate::organizations::BoundSource;
 use crate::{Code, Error, Result};
 
 impl UserService {

@@ -5,13 +5,14 @@ use hellojohn_control::{Slug, TenantEntry, Timestamp};
 use hellojohn_crypto::jwt::{DPOP_TYPE, DpopProof, TokenType, UnverifiedToken};
 use hellojohn_crypto::opaque_token::{OpaqueToken, TokenKind};
 use hellojohn_domain::oauth::authorization_code::Redemption;
+use hellojohn_domain::oauth::consent::join_scopes;
 use hellojohn_domain::sessions::refresh_token::TokenHash;
 use hellojohn_texts::{Language, text};
 use serde_json::Value;
 
 use super::{DecodedJwt, ExplainService, explain_value, explain_verdict, new_explanation, not_recognised};
 use crate::tokens::authenticator::token_refused;
-use crate::tokens::{break_glass, join_scopes};
+use crate::tokens::break_glass;
 use crate::{AdminRights, Code, Result};
 
 /// Words in the reason for a refusal, with the name of the remedy. The first that fits counts.

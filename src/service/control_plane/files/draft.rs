@@ -68,7 +68,8 @@ impl ControlPlaneService {
                 && draft.plan.problems.is_empty()
             {
                 let after = draft.entry()?;
-                draft.plan.access = Some(self.access.predict(stores, before, &after, caller, deadline).await);
+                let author = caller.account_in(before);
+                draft.plan.access = Some(self.access.predict(stores, before, &after, author, deadline).await);
             }
             plans.push(draft.plan);
         }

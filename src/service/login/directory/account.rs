@@ -14,13 +14,13 @@ use hellojohn_texts::Language;
 
 use super::directory_failed;
 use super::route::has_domain;
+use crate::access::BoundSource;
 use crate::accounts::EmailChanger;
 use crate::accounts::creation::{AccountOrigin, create_account};
 use crate::accounts::default_groups::groups_from_source;
 use crate::accounts::usernames::AddressSource;
 use crate::audit::AccountAction;
 use crate::login::{BUSY_RETRY, LoginService};
-use crate::organizations::BoundSource;
 use crate::request::login_target::LoginTarget;
 use crate::sources::linker::EmailClaim;
 use crate::sources::mapped_attributes::follow_attributes;

@@ -13,10 +13,10 @@ use hellojohn_domain::roles::role::Role;
 
 use super::directory_failed;
 use crate::Result;
+use crate::access::BoundSource;
 use crate::accounts::{LogoutCause, end_logins};
 use crate::audit::{AdminAction, AdminEvent, Administrator};
 use crate::login::LoginService;
-use crate::organizations::BoundSource;
 
 /// With the time for a round, a user is out within five minutes.
 const EVERY: Duration = Duration::from_secs(4 * 60);

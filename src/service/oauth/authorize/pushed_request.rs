@@ -17,8 +17,9 @@ use uuid::Uuid;
 
 use super::BEGAN_PARAM;
 use super::request::invalid_parameter;
+use crate::access::PresentedClient;
 use crate::audit::Requester;
-use crate::oauth::{OAuthService, Params, PresentedClient, TenantHint};
+use crate::oauth::{OAuthService, Params, TenantHint};
 use crate::request::dpop::{ProvenKey, another_key};
 use crate::request::login_target::TenantClient;
 use crate::{Code, Error, Result};

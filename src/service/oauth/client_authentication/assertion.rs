@@ -7,7 +7,8 @@ use hellojohn_crypto::jwt::{AssertionError, ClientAssertion, is_workload_token};
 use hellojohn_crypto::secret::SecretString;
 
 use super::invalid_client;
-use crate::oauth::{ClientProof, OAuthService, PresentedClient};
+use crate::access::{ClientProof, PresentedClient};
+use crate::oauth::OAuthService;
 use crate::request::login_target::TenantClient;
 use crate::{Code, Error, Result};
 

@@ -13,7 +13,7 @@ use hellojohn_domain::runtime::shared_cache::SharedCache;
 use sha2::{Digest as _, Sha256};
 use subtle::ConstantTimeEq as _;
 
-use super::valid_hashes;
+use crate::access::valid_hashes;
 use crate::oauth::OAuthService;
 use crate::request::limits::{LimitedAccount, LimitedAction, network};
 use crate::request::login_target::TenantClient;

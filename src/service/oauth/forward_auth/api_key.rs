@@ -5,10 +5,9 @@ use hellojohn_crypto::api_key::ApiKeySecret;
 
 use super::{ProtectedSite, ProxiedUser};
 use crate::Result;
-use crate::access::AccessPoint;
+use crate::access::{AccessPoint, invalid_token};
 use crate::request::login_target::TenantClient;
 use crate::sessions::role_claims::read_session_rights;
-use crate::tokens::authenticator::invalid_token;
 
 impl ProtectedSite<'_> {
     /// The check opens the whole site, and tells it no scope. So the key's API must be the site itself, and the key must

@@ -24,12 +24,14 @@ use serde::de::DeserializeOwned;
 use self::headers::empty_headers;
 pub(crate) use self::headers::site_headers;
 use super::{NamedClient, OAuthService, TenantHint};
-use crate::access::{AccessPoint, AccessRefusal, AccessRequest, FactSource, Grant, check_client};
+use crate::access::{
+    AccessPoint, AccessRefusal, AccessRequest, FactSource, Grant, check_client, invalid_token,
+};
 use crate::request::dpop::check_bearer_use;
 use crate::request::login_target::TenantClient;
 use crate::sessions::role_claims::read_session_rights;
 use crate::tokens::RoleClaims;
-use crate::tokens::authenticator::{TokenUser, invalid_token, token_user_in};
+use crate::tokens::authenticator::{TokenUser, token_user_in};
 use crate::{Code, Error, Result};
 
 /// The purpose of a sealed [`SiteSession`].

@@ -18,12 +18,13 @@ use url::form_urlencoded::Serializer;
 use uuid::Uuid;
 
 use super::exchange_code::CodeRedemption;
+use crate::access::PresentedClient;
 use crate::audit::Requester;
 use crate::oauth::authorize::BEGAN_PARAM;
 use crate::oauth::authorize::request::{
     AuthorizationRequest, invalid_parameter, may_not_use, missing_parameter,
 };
-use crate::oauth::{OAuthService, Params, PresentedClient, TenantHint};
+use crate::oauth::{OAuthService, Params, TenantHint};
 use crate::request::limits::LimitedAction;
 use crate::request::login_target::TenantClient;
 use crate::tokens::TokenSet;

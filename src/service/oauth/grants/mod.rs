@@ -14,7 +14,8 @@ use hellojohn_crypto::opaque_token::{OpaqueToken, TokenKind};
 
 use self::exchange_code::CodeRedemption;
 use super::authorize::request::{missing_parameter, parse_organization};
-use super::{OAuthService, Params, PresentedClient, TenantHint, scope};
+use super::{OAuthService, Params, TenantHint, scope};
+use crate::access::PresentedClient;
 use crate::audit::Requester;
 use crate::request::dpop::ProvenKey;
 use crate::sessions::{AuthenticatedRefresh, RefreshRequest};

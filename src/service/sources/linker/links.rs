@@ -10,7 +10,8 @@ use hellojohn_store::pg::sources::identities::ProviderLink;
 
 use super::AccountLinker;
 use crate::Result;
-use crate::organizations::{BoundSource, take_mapped_roles};
+use crate::access::BoundSource;
+use crate::organizations::take_mapped_roles;
 
 /// The link of a provider's identity.
 ///

@@ -27,11 +27,11 @@ pub(crate) use self::links::{
 pub use self::strangers::StrangerCleanup;
 use self::strangers::has_factor_or_link;
 pub(crate) use self::strangers::is_session_of_creator;
-use crate::access::{AccessPolicy, AccessRefusal, check_status};
+use crate::access::{AccessPolicy, AccessRefusal, BoundSource, check_status};
 use crate::accounts::{AccountChanges, LogoutCause, end_logins};
 use crate::delivery::MailWriter;
 use crate::delivery::mail::Recipient;
-use crate::organizations::{BoundSource, lock_organizations_first};
+use crate::organizations::lock_organizations_first;
 use crate::sources::providers::SocialLogins;
 use crate::{Code, Error, Result};
 

@@ -14,8 +14,8 @@ use unicode_normalization::UnicodeNormalization as _;
 
 use super::ScimService;
 use crate::Result;
+use crate::access::BoundSource;
 use crate::audit::{AdminAction, AdminEvent, Administrator};
-use crate::organizations::BoundSource;
 
 const EVERY: Duration = Duration::from_secs(60);
 

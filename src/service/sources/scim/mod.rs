@@ -27,10 +27,9 @@ use hellojohn_store::pg::sources::scim::ScimSearch;
 use serde_json::{Value, json};
 use uuid::Uuid;
 
-use crate::access::{AccessPolicy, check_tenant};
+use crate::access::{AccessPolicy, BoundSource, check_tenant};
 use crate::accounts::AccountChanges;
 use crate::audit::{AdminAction, AdminEvent, Administrator, Requester};
-use crate::organizations::BoundSource;
 use crate::request::long_work::parse_message;
 use crate::sources::linker::AccountLinker;
 use crate::sources::mapped_attributes::log_left_out;

@@ -26,12 +26,12 @@ use hellojohn_store::pg::tokens::status::{ClaimedSession, TokenStatus};
 use serde_json::{Map, Value};
 
 use super::paseto::verifies_paseto;
-use super::{SYS_CLAIM, join_scopes, renew_organization_claims};
+use super::{SYS_CLAIM, renew_organization_claims};
 use crate::access::client_tokens::check_client_token;
 use crate::access::delegation::{check_actors_unrevoked, client_of_session};
 use crate::access::{
-    AccessPoint, AccessPolicy, AccessRefusal, AccessRequest, AllowedAccess, AllowedGrant, FactSource, Grant,
-    check_tenant, may_depend_on_roles,
+    AccessPoint, AccessPolicy, AccessRefusal, AccessRequest, AllowedAccess, FactSource, Grant, check_tenant,
+    invalid_token, may_depend_on_roles, narrow_claims,
 };
 use crate::request::dpop::check_possession;
 use crate::request::presenter::Presenter;
@@ -331,28 +331,6 @@ impl Authenticator {
     }
 }
 
-/// Cuts the scope of a presented token to what is still granted.
-///
-/// # Errors
-/// `invalid_token` if a part of its audience is gone, because an API may read `aud` in the token itself.
-pub(crate) fn narrow_claims(
-    claims: &mut AccessClaims,
-    entry: &TenantEntry,
-    client: &Client,
-    grant: AllowedGrant,
-) -> Result<()> {
-    let has_lost_audience = if claims.aud.contains(&claims.client_id) {
-        claims.aud.iter().any(|name| *name != claims.client_id && !grant.default_audiences().contains(name))
-    } else {
-        claims.aud.len() > grant.audience().len()
-    };
-    if has_lost_audience {
-        return Err(invalid_token(AccessRefusal::AudienceRemoved.explanation()));
-    }
-    claims.scope = join_scopes(grant.for_token(entry, client, &[])?.scope());
-    Ok(())
-}
-
 fn forbidden<T>(why: &'static str) -> Result<T> {
     Err(Error::new(Code::Forbidden).context(why))
 }
@@ -491,8 +469,4 @@ pub(super) fn claimed_rights(claims: &AccessClaims) -> ClaimedRights {
 
 pub(crate) fn token_refused(error: TokenError) -> Error {
     invalid_token(&error.to_string())
-}
-
-pub(crate) fn invalid_token(why: &str) -> Error {
-    Error::new(Code::InvalidToken).context(why)
 }
