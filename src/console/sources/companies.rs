@@ -19,7 +19,7 @@ use crate::frame::visit::{Visit, go_to};
 use crate::organizations::connections::with_organization_of_link;
 
 /// A map of the settings.
-pub(super) struct SettingsMap {
+pub(crate) struct SettingsMap {
     /// Its name in URLs and texts.
     pub(crate) page: &'static str,
     /// The path of an entry in the tenant, by its name.
@@ -158,7 +158,8 @@ impl ConnectionForm<'_> {
         let (visit, tenant) = (self.visit, self.visit.tenant()?);
         let login =
             visit.user.as_ref().and_then(|user| user.login.as_ref()).ok_or_else(Error::no_credentials)?;
-        visit.app().mail_samples.send_setup_link(&visit.administrator()?, login, &tenant, to, link).await
+        let account = login.sending_account();
+        visit.app().mail_samples.send_setup_link(&visit.administrator()?, account, &tenant, to, link).await
     }
 
     /// The answer to a form that was saved, or else the form with its refusal.

@@ -20,7 +20,13 @@ pub(crate) async fn test(visit: Visit) -> Shown {
                 visit.user.as_ref().and_then(|user| user.login.as_ref()).ok_or_else(Error::no_credentials)?;
             let sent = app
                 .mail_samples
-                .send_test((visit.rights(), login, &visit.requester), &tenant, mail_kind(&visit))
+                .send_test(
+                    visit.rights(),
+                    login.sending_account(),
+                    &visit.requester,
+                    &tenant,
+                    mail_kind(&visit),
+                )
                 .await?;
             (sent.map(|()| login.user.email.as_str().to_owned()), String::new())
         }

@@ -25,6 +25,7 @@ use crate::access::{
     AccessPoint, AccessRequest, AccountFacts, AllowedGrant, FactSource, Grant, GrantWidening,
 };
 use crate::audit::{AccountEvent, Requester};
+use crate::delivery::mail::SendingAccount;
 use crate::factors::both_factors::has_both_factors;
 use crate::request::login_target::{BrowserTarget, client_ref, referenced_client};
 use crate::sessions::Sessions;
@@ -77,6 +78,11 @@ pub struct BrowserUser {
 }
 
 impl BrowserUser {
+    /// The user as the sender of a test mail or a setup link.
+    pub fn sending_account(&self) -> SendingAccount<'_> {
+        SendingAccount { tenant: &self.session.tenant, user: &self.user }
+    }
+
     /// The principal for the use cases of an account. They check again whether the session is live, where it matters.
     pub fn principal(&self) -> Principal {
         let session = self.session.id.to_string();

@@ -33,7 +33,7 @@ use hellojohn_domain::runtime::opaque_arc::OpaqueArc;
 use hellojohn_domain::runtime::rng::{self, Rng};
 use hellojohn_store::pg::accounts::mail_tokens::{NewMail, NewToken};
 use hellojohn_texts::{self as texts, Language};
-pub use samples::MailSamples;
+pub use samples::{MailSamples, SendingAccount};
 pub use sender::{MailOutbox, MailSender};
 use uuid::Uuid;
 

@@ -10,6 +10,7 @@ use hellojohn_control::Slug;
 use hellojohn_control::documents::Tenant;
 use hellojohn_crypto::opaque_token::OpaqueToken;
 use hellojohn_domain::accounts::email::Email;
+use hellojohn_domain::accounts::user::User;
 use hellojohn_domain::delivery::mail::MailKind;
 use hellojohn_domain::delivery::sender::HeaderLine;
 use hellojohn_domain::factors::sent_code::SENT_CODE_TTL;
@@ -22,13 +23,21 @@ use super::sender::{BudgetReceipt, sender_of};
 use super::{MailOutbox, ORGANIZATION_INVITATION_LIFE, Recipient};
 use crate::audit::{AdminAction, AdminEvent, Administrator, Requester};
 use crate::request::limits::{LimitedAccount, LimitedAction, RateLimiter};
-use crate::sessions::BrowserUser;
 use crate::user_store::UserStores;
 use crate::{AdminRights, AdminTask, Error, Result};
 
 /// Time for a test mail. Shorter than that of a request, so that the page can tell what went wrong.
 const PATIENCE: Duration = Duration::from_secs(15);
 const BUDGET_USED_UP: &str = "the tenant's mail budget for today is used up";
+
+/// The account of the administrator who sends a mail. The mail counts in its rate limit.
+#[derive(Debug, Clone, Copy)]
+pub struct SendingAccount<'a> {
+    /// The account's tenant, which can differ from that of the mail.
+    pub tenant: &'a Slug,
+    /// The account.
+    pub user: &'a User,
+}
 
 /// Renders and sends samples. Cheap to clone.
 #[derive(Debug, Clone)]
@@ -64,7 +73,9 @@ impl MailSamples {
     /// `forbidden`, `tenant_not_found`, `too_many_requests`, `storage_unavailable`.
     pub async fn send_test(
         &self,
-        (rights, login, requester): (&AdminRights, &BrowserUser, &Requester),
+        rights: &AdminRights,
+        account: SendingAccount<'_>,
+        requester: &Requester,
         tenant: &Slug,
         kind: MailKind,
     ) -> Result<std::result::Result<(), String>> {
@@ -73,7 +84,7 @@ impl MailSamples {
         content.subject =
             HeaderLine::new(&fill(requester.language, "test_mail", &[("subject", content.subject.as_str())]));
         let tenant = rights.tenant(&self.stores.view(), tenant)?.tenant.clone();
-        let Some(receipt) = self.count_mail(login, requester, &tenant, &login.user.email).await? else {
+        let Some(receipt) = self.count_mail(account, requester, &tenant, &account.user.email).await? else {
             return Ok(Err(BUDGET_USED_UP.to_owned()));
         };
         self.send_now(rights, receipt, &content).await
@@ -86,7 +97,7 @@ impl MailSamples {
     pub async fn send_setup_link(
         &self,
         by: &Administrator,
-        login: &BrowserUser,
+        account: SendingAccount<'_>,
         slug: &Slug,
         to: &Email,
         link: &str,
@@ -94,7 +105,7 @@ impl MailSamples {
         let Administrator { rights, requester, .. } = by;
         rights.check_task(AdminTask::Manage)?;
         let tenant = rights.tenant(&self.stores.view(), slug)?.tenant.clone();
-        let Some(receipt) = self.count_mail(login, requester, &tenant, to).await? else {
+        let Some(receipt) = self.count_mail(account, requester, &tenant, to).await? else {
             return Ok(Err(BUDGET_USED_UP.to_owned()));
         };
         let look = MailBranding::of(&tenant);
@@ -153,12 +164,12 @@ impl MailSamples {
     /// The rate limit comes first, so that refused clicks do not use up the budget for the recipient's login codes.
     async fn count_mail<'a>(
         &self,
-        login: &BrowserUser,
+        account: SendingAccount<'_>,
         requester: &Requester,
         tenant: &'a Tenant,
         to: &'a Email,
     ) -> Result<Option<BudgetReceipt<'a>>> {
-        let account = LimitedAccount::User(&login.session.tenant, login.user.id);
+        let account = LimitedAccount::User(account.tenant, account.user.id);
         self.limits.count_action(LimitedAction::Verify, requester.ip, Some(account)).await?;
         self.outbox.sender().spend_budget(&self.stores, tenant, to, None).await
     }
