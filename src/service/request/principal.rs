@@ -5,6 +5,8 @@ use std::future::ready;
 
 use futures::future::BoxFuture;
 use hellojohn_control::{TenantEntry, Timestamp};
+use hellojohn_domain::accounts::user::UserId;
+use hellojohn_domain::organizations::OrganizationId;
 
 use super::presenter::Presenter;
 use crate::access::{Grant, only_organization};
@@ -53,9 +55,7 @@ impl PrincipalGrant {
     }
 }
 
-use hellojohn_domain::accounts::user::UserId;
 pub use hellojohn_domain::oauth::consent::{ACCOUNT_SCOPE, ADMIN_SCOPE};
-use hellojohn_domain::organizations::OrganizationId;
 
 impl Principal {
     /// Whether the token carries `scope`.

@@ -10,18 +10,17 @@ use hellojohn_api::operations::audit::AuditItem;
 use hellojohn_control::documents::{Tenant, WebhookKind};
 use hellojohn_control::{Slug, View};
 use hellojohn_domain::runtime::mutex::lock;
-use hellojohn_store::pg::audit::AuditRow;
 use hellojohn_store::pg::events::webhook_outbox::WebhookQueue;
 use hellojohn_store::pg::events::webhooks::NewWebhookMessage;
 use hellojohn_tasks::KeyedTasks;
-use serde_json::{Value, json};
+use serde_json::Value;
 use tokio::sync::Semaphore;
 use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
 
 use super::{OWN_DATABASES, WebhookService, find_webhook, queue_messages, tenants_with_webhooks};
 use crate::Result;
-use crate::audit::{audit_item, queues_of_kind};
+use crate::audit::queues_of_kind;
 use crate::user_store::UserStores;
 use crate::user_store::visits::visit_database;
 
@@ -180,9 +179,12 @@ fn line_of(item: Value, source: Option<&Slug>) -> Option<NewWebhookMessage> {
 #[cfg(test)]
 mod tests {
     use hellojohn_control::Timestamp;
+    use hellojohn_store::pg::audit::AuditRow;
+    use serde_json::json;
     use uuid::Uuid;
 
     use super::*;
+    use crate::audit::audit_item;
 
     #[test]
     fn a_tenants_database_speaks_only_for_that_tenant() {
