@@ -1,4 +1,6 @@
 //! The settings that logins, sessions and accounts share.
+//!
+//! It uses no service.
 
 use std::time::Duration;
 

@@ -2,6 +2,11 @@
 //!
 //! [`AccessPolicy::decide`] is the only function that answers this. Every login calls it, and so does every later use of a session or
 //! token, because the answer can change in between. The caller checks only that the session itself is not revoked.
+//!
+//! The folder also has what the decision reads: grants, the rights of administrators, the credentials of clients, and the
+//! sources of organizations. `client_tokens` decides whether a `client_credentials` token is still valid.
+//!
+//! It may use `user_store`. Must never issue a token or start a session.
 
 pub(crate) mod admin_rights;
 mod assumed_login;

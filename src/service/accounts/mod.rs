@@ -2,6 +2,10 @@
 //!
 //! Each knows who may make it, which logins end, and who is notified. All need the lock of the account's row. The layer
 //! test keeps other modules from these writes.
+//!
+//! The folder also creates accounts, and has the rules for their fields, attributes and usernames.
+//!
+//! It may use `factors`, `delivery`, `audit` and `access`. Must never start a session.
 
 pub mod attributes;
 pub mod creation;

@@ -7,6 +7,11 @@
 //! have a log line and no row. So do successful refreshes, if the tenant does not audit them.
 //!
 //! The log lines have the `tracing` target `audit` and the level info.
+//!
+//! A row is committed together with the tenant's events that follow from it (`tenant_events`), and with its copies for log
+//! collectors (`collector_copies`). Neither takes a common lock. `events/` numbers and sends them.
+//!
+//! It may use `user_store`, `access` and `request`. Must never send anything.
 
 mod audited_error;
 mod collector_copies;

@@ -2,7 +2,11 @@
 //!
 //! Every check holds the lock of the account's row. So if many requests present one code at the same time, at any node, one is
 //! accepted. A wrong code counts as a failed login in the same transaction. The audit has the reason for a refusal, the answer
-//! does not. Must never read the clock before it holds the lock.
+//! does not.
+//!
+//! All kinds share one count of wrong proofs.
+//!
+//! It may use `delivery`, `audit`, `access` and `user_store`. Must never read the clock before it holds the lock.
 
 pub(crate) mod both_factors;
 pub(crate) mod mailed_code;

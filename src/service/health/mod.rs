@@ -2,6 +2,10 @@
 //!
 //! Anybody may read the answer, so it contains no secret, DSN or path. A node without a quorum stays ready, because
 //! users can still log in. [`QuorumWatch`] has the exceptions.
+//!
+//! The folder also watches the node's clock, and notices a database that has gone back in time.
+//!
+//! It may use `user_store` and `audit`. Must never depend on a login or another use case of users.
 
 pub mod clock_watch;
 pub mod heartbeats;

@@ -1,4 +1,9 @@
 //! What a use case knows of its request: the caller, the DPoP proof, the tenant and client that it means, and its rate limits.
+//!
+//! SAML and SCIM messages of 32 KiB or more are parsed off the runtime's threads (`long_work`), so they delay no other
+//! request.
+//!
+//! It may use `access` and `user_store`. Must never run a use case.
 
 pub mod dpop;
 pub mod form_answers;

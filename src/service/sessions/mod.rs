@@ -1,6 +1,12 @@
 //! The sessions of users: browser sessions and token families, from their start to their end.
 //!
 //! A login decides whether a session starts. Every later use of one asks the access policy again.
+//!
+//! Every cause of a session's end uses the statements in `refresh_tokens.rs` and `browser_sessions.rs` of
+//! `src/store/pg/sessions/`. The same statements queue the logout notices for applications in `logout_outbox`.
+//!
+//! It may use `accounts`, `factors`, `delivery`, `tokens` and `access`. Must never check a first factor; `login/` does
+//! that.
 
 pub(crate) mod api_keys;
 pub(crate) mod browser;

@@ -1,5 +1,4 @@
-//! The identity providers of a tenant: its own, and the Google of the installation unless the tenant has a provider with that
-//! name.
+//! The identity providers of a tenant, with their secrets. [`OpenProviders`] says who may use which.
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -2,6 +2,11 @@
 //!
 //! Tokens are signed only with the active key of the tenant's key set and the chosen algorithm. The claim `custom`
 //! is only for tenants that may administer.
+//!
+//! `authenticator` verifies the access tokens that callers present. A node caches only which signatures are valid, so a
+//! revocation counts at once.
+//!
+//! It may use `access`, `request` and `user_store`. Must never grant more than the access decision has allowed.
 
 pub mod authenticator;
 pub mod break_glass;

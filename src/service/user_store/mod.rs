@@ -1,7 +1,14 @@
-//! The user databases of tenants, and what administrators can do with them.
+//! The user databases of tenants: which one has a tenant's users, and the units of work on it.
 //!
-//! The users of a tenant with its own DSN are in that database only; all others are in the global one. Must never
-//! fall back from one to the other, and never put a DSN or a part of it into an answer.
+//! The users of a tenant with its own DSN are in that database only; all others are in the global one. Jobs reach the
+//! tenants' own databases through [`visits::visit_database`], which limits each visit to a minute. `signals` wakes the jobs
+//! that send what a commit has queued.
+//!
+//! Higher folders add their own methods to [`UserStores`]. [`UserStores::new`] is in `delivery/commit_duties.rs`, beside
+//! the duties that it gives to every commit.
+//!
+//! It may use only `error`. Must never fall back from one database to the other, and never put a DSN or a part of it into a
+//! response.
 
 mod signals;
 pub(crate) mod visits;
