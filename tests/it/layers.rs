@@ -2,6 +2,7 @@
 
 #![expect(clippy::unwrap_used, reason = "a helper of tests that meets the unexpected should fail them")]
 
+mod folders;
 mod planted;
 mod service_order;
 mod source;
@@ -223,15 +224,15 @@ fn the_layers_hold() {
 /// A plain semaphore lets one tenant take every place. These files of `src/service/` have a reason for one.
 const PLAIN_SEMAPHORES: &[(&str, &str)] = &[
     ("control_plane/mod.rs", "keys are made in turn; archives and waits for an index have no tenant"),
-    ("database_visits.rs", "a tenant has one visit at a time"),
     ("events/fan_out.rs", "each tenant has its own"),
     ("events/mod.rs", "a tenant gets one turn and an eighth of the long polls"),
-    ("health.rs", "it serves no tenant"),
-    ("long_work.rs", "it orders work on the processor and refuses none"),
+    ("events/webhooks/collecting.rs", "a turn lasts for one portion"),
+    ("events/webhooks/sender.rs", "it limits only receivers that do not respond"),
+    ("health/mod.rs", "it serves no tenant"),
     ("pictures/mod.rs", "only uploads with a place wait for the decoder"),
-    ("user_store.rs", "a count without a permit starts at a later request"),
-    ("webhooks/collecting.rs", "a turn lasts for one portion"),
-    ("webhooks/sender.rs", "it limits only receivers that do not respond"),
+    ("request/long_work.rs", "it orders work on the processor and refuses none"),
+    ("user_store/mod.rs", "a count without a permit starts at a later request"),
+    ("user_store/visits.rs", "a tenant has one visit at a time"),
 ];
 
 #[test]
@@ -255,7 +256,7 @@ fn commands_and_the_console_take_their_paths_from_the_contract() {
 
 /// Calls outside the store, and the only places in `src/service/` that may make them.
 const GUARDED_CALLS: &[(&[&str], &[&str])] = &[
-    (&[".users().insert", ".imports().insert"], &["new_accounts.rs"]),
+    (&[".users().insert", ".imports().insert"], &["accounts/creation.rs"]),
     (&[".users().set_email("], &["accounts/email.rs"]),
     (
         &[".set_password_hash(", ".replace_password_hash(", ".drop_password(", ".mail_tokens().reset("],
@@ -272,12 +273,14 @@ const GUARDED_CALLS: &[(&[&str], &[&str])] = &[
         ],
         &["accounts/factors.rs"],
     ),
+    // No commit may skip its duties.
+    (&["::with_commit_duties("], &["delivery/commit_duties.rs"]),
     // Only a login creates a grant. Everything else derives one.
     (&["Grant::of_login("], &["access/", "sessions/start.rs"]),
     // Each kind of factor has its part of `remove_second_factors`.
     (
         &[".totp().delete(", ".passkeys().delete(", ".phone_numbers().delete("],
-        &["accounts/factors.rs", "second_factors/"],
+        &["accounts/factors.rs", "factors/"],
     ),
 ];
 

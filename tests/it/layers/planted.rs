@@ -11,15 +11,15 @@ fn found(files: &[(&str, &str)]) -> Vec<String> {
 fn planted_violations_are_found() {
     for (path, text) in [
         // Homes.
-        ("src/service/put_client.rs", "use hellojohn_raft::Node;"),
+        ("src/service/control_plane/clients.rs", "use hellojohn_raft::Node;"),
         ("src/http/api/health.rs", "fn f(n: &hellojohn_raft::Node) {}"),
         ("src/cluster/port.rs", "use openraft::Raft;"),
         ("raft/src/node.rs", "use sled::Db;"),
         ("raft/src/snapshot/mod.rs", "use {sled as s, std::fs};"),
         ("raft/src/node.rs", "extern crate sled;"),
         ("src/cli/seed.rs", "let x = serde_yaml::from_str(text);"),
-        ("src/service/login.rs", "sqlx::query(\"select 1\")"),
-        ("src/service/login.rs", "use axum::http::StatusCode;"),
+        ("src/service/login/mod.rs", "sqlx::query(\"select 1\")"),
+        ("src/service/login/mod.rs", "use axum::http::StatusCode;"),
         ("src/service/request/limits/mod.rs", "redis::cmd(\"GET\")"),
         // Purity.
         ("raft/control/src/machine/mod.rs", "use std::time::SystemTime;"),
@@ -27,8 +27,8 @@ fn planted_violations_are_found() {
         ("raft/control/src/machine/mod.rs", "let id = uuid::Uuid::new_v4();"),
         ("raft/control/src/machine/mod.rs", "tokio::spawn(x);"),
         // Tasks.
-        ("src/service/login.rs", "tokio::task_local! { static CURRENT: u8; }"),
-        ("src/service/login.rs", "tokio::spawn(work);"),
+        ("src/service/login/mod.rs", "tokio::task_local! { static CURRENT: u8; }"),
+        ("src/service/login/mod.rs", "tokio::spawn(work);"),
         ("src/http/api/health.rs", "use tokio::task::{spawn, spawn_blocking};"),
         // Files.
         ("raft/src/node.rs", "std::fs::write(root.join(\"tenants\").join(slug), bytes)"),
@@ -79,12 +79,12 @@ fn a_type_name_has_one_meaning() {
 #[test]
 fn what_only_looks_like_a_violation_is_none() {
     for (path, text) in [
-        ("src/service/login.rs", "//! Never names `axum::Edge`.\n/* use axum; /* sqlx */ */"),
-        ("src/service/login.rs", "const TEXT: &str = \"use axum::Edge; \\\" sqlx::x\";"),
-        ("src/service/login.rs", "const TEXT: &str = r#\"axum::\"Edge\"\"#; const C: char = '\"';"),
-        ("src/service/login.rs", "fn f<'a>(x: &'a str) {} use hellojohn_store::Error;"),
-        ("src/service/login.rs", "use super::axum_free::x; use crate::code::Code;"),
-        ("src/service/login.rs", "#[cfg(test)]\nmod tests {\n    use axum::Edge;\n}"),
+        ("src/service/login/mod.rs", "//! Never names `axum::Edge`.\n/* use axum; /* sqlx */ */"),
+        ("src/service/login/mod.rs", "const TEXT: &str = \"use axum::Edge; \\\" sqlx::x\";"),
+        ("src/service/login/mod.rs", "const TEXT: &str = r#\"axum::\"Edge\"\"#; const C: char = '\"';"),
+        ("src/service/login/mod.rs", "fn f<'a>(x: &'a str) {} use hellojohn_store::Error;"),
+        ("src/service/login/mod.rs", "use super::axum_free::x; use crate::code::Code;"),
+        ("src/service/login/mod.rs", "#[cfg(test)]\nmod tests {\n    use axum::Edge;\n}"),
         ("src/http/server/router/tests.rs", "use sqlx::Everything;"),
         ("src/boot/assemble.rs", "use hellojohn_raft::Node;"),
         ("raft/src/log/store.rs", "use sled::{Db, Tree};"),
