@@ -14,7 +14,7 @@ use hellojohn_http::grpc;
 use hellojohn_http::server::forward::ForwardedRequests;
 use hellojohn_http::server::response_cache::ListenerService;
 use hellojohn_http::server::successor;
-use hellojohn_service::control_plane::AuditCopy;
+use hellojohn_service::upkeep::AuditCopy;
 use metrics_exporter_prometheus::{Matcher, PrometheusBuilder, PrometheusHandle};
 use tokio::runtime::{Builder, Handle, Runtime};
 use tokio_util::sync::CancellationToken;

@@ -28,6 +28,7 @@ pub mod sessions;
 pub mod settings;
 pub mod sources;
 pub mod tokens;
+pub mod upkeep;
 pub mod user_store;
 pub mod users;
 

@@ -10,7 +10,7 @@ use hellojohn_api::operations::health::Readiness;
 use hellojohn_cluster::MemberStatus;
 use hellojohn_control::Timestamp;
 use hellojohn_service::console::{LeaderChange, Minute};
-use hellojohn_service::control_plane::LastBackup;
+use hellojohn_service::databases::LastBackup;
 use serde::Serialize;
 
 use super::database_cards::DatabaseCards;

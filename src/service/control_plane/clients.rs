@@ -15,14 +15,15 @@ use hellojohn_store::pg::sessions::refresh_tokens::RevokedSessions;
 use super::checks::client_secrets::{SECRET, allows_short_secret_after, check_strength};
 use super::checks::tenant_admin_rules;
 use super::new_documents::{complete_client, protect_public_client, share_usernames};
-use super::token_revocation::{
-    DeletedDocument, TokenCleanup, revoke_all, revoke_client_tokens, wait_for_revocation,
-};
-use super::{CHECKED_ATTEMPTS, ControlPlaneService, errors, unexpected};
+use super::{CHECKED_ATTEMPTS, ControlPlaneService, unexpected};
 use crate::access::passes_tokens_on;
 use crate::audit::{AdminAction, AdminEvent, Administrator};
+use crate::error::refusals;
 use crate::oauth::client_authentication::allows_short_secret;
 use crate::request::long_work::parse_message;
+use crate::upkeep::token_revocation::{
+    DeletedDocument, TokenCleanup, revoke_all, revoke_client_tokens, wait_for_revocation,
+};
 use crate::user_store::UserStores;
 use crate::{AdminRights, Code, Error, Principal, Result, WriteCondition, WriteContext};
 
@@ -70,11 +71,11 @@ fn is_short(brought: Option<&SecretString>) -> bool {
 fn check_urls(patch: &ClientPatch, format: u16) -> Result<()> {
     let mut origins = patch.allowed_origins.as_set().into_iter().flatten();
     if format < APPLICATIONS_FORMAT && origins.any(|origin| is_application_origin(origin)) {
-        return Err(errors::from_reject(Reject::UpgradePending { needed: APPLICATIONS_FORMAT, format }));
+        return Err(refusals::from_reject(Reject::UpgradePending { needed: APPLICATIONS_FORMAT, format }));
     }
     let lists = [patch.redirect_uris.as_set(), patch.post_logout_redirect_uris.as_set()];
     if format < ACCESS_FORMAT && lists.into_iter().flatten().flatten().any(|uri| is_below_localhost(uri)) {
-        return Err(errors::from_reject(Reject::UpgradePending { needed: ACCESS_FORMAT, format }));
+        return Err(refusals::from_reject(Reject::UpgradePending { needed: ACCESS_FORMAT, format }));
     }
     Ok(())
 }
@@ -419,7 +420,7 @@ impl ControlPlaneService {
         secret: &ClientSecretToGive,
     ) -> Result<Option<Sealed>> {
         let (Some(asked), Some(shown)) = (&context.idempotency, &secret.shown) else { return Ok(None) };
-        self.sealing.seal_answer(slug, &asked.key, shown).map(Some).map_err(errors::from_seal_failure)
+        self.sealing.seal_answer(slug, &asked.key, shown).map(Some).map_err(refusals::from_seal_failure)
     }
 
     fn answer(

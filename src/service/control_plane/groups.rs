@@ -171,7 +171,7 @@ async fn empty_group(stores: &UserStores, tenant: &Tenant, name: &str) -> Result
 }
 
 /// Moves some rows of a renamed group, or erases some of a deleted one. False if the name had no holder left.
-pub(super) async fn clear_some(work: &mut UnitOfWork, tenant: &Tenant, name: &str) -> Result<bool> {
+pub(crate) async fn clear_some(work: &mut UnitOfWork, tenant: &Tenant, name: &str) -> Result<bool> {
     Ok(match tenant.renamed_groups.get(name) {
         Some(renamed) => Box::pin(work.roles().move_some(name, &renamed.to)).await?,
         None => work.roles().erase_some(name).await?,

@@ -3,49 +3,33 @@
 //! Checks what needs more than the document itself, makes keys and secrets before a proposal, and maps refusals to
 //! errors. The replicated state machine makes the final decision on every document.
 
-mod access_cleanup;
-mod archive;
-mod audit_copy;
 mod changes;
 mod checks;
 mod clients;
-mod closed_sessions;
-mod database_identities;
+mod cluster;
 mod drafted_change;
-mod errors;
 mod files;
-mod format;
 mod gate;
-mod group_cleanup;
-mod groups;
+pub(crate) mod groups;
 mod keys;
-mod last_backup;
-mod members;
-mod move_job;
-mod moves;
 pub(super) mod new_documents;
 mod picture_cleanup;
-mod removed_sources;
-mod replaced_secrets;
-mod restore_tenant;
 mod revert;
 mod scopes;
 mod sources;
-mod sweep;
 pub mod tenant_presets;
 mod tenants;
-mod token_revocation;
 mod wildcards;
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, OnceLock};
 use std::time::Duration;
 
-pub use archive::SavedArchive;
-pub use audit_copy::AuditCopy;
 pub use clients::StoredClient;
+pub use cluster::archive::SavedArchive;
+pub use cluster::format::ClusterFormat;
+pub use cluster::members::MemberChange;
 pub use drafted_change::DraftedChange;
-pub use format::ClusterFormat;
 use hellojohn_cluster::{AppliedWrite, ControlPlane, ProposeError, Sealing, WriteOrigin};
 use hellojohn_config::value::url::BaseUrl;
 use hellojohn_control::documents::ClientDefaults;
@@ -55,17 +39,15 @@ use hellojohn_domain::runtime::opaque_arc::OpaqueArc;
 use hellojohn_store::Pools;
 use hellojohn_tasks::TaskContext;
 pub use keys::FinishedRotation;
-pub use last_backup::LastBackup;
-pub use members::MemberChange;
-pub use token_revocation::{DeletedDocument, TokenCleanup};
 use tokio::sync::Semaphore;
 use tokio::time::Instant;
 
-use self::access_cleanup::CleanedTenants;
 use self::keys::spare::SpareKeys;
 use crate::access::AccessPolicy;
+use crate::databases::LastBackup;
 use crate::request::write_context::WriteCondition;
 use crate::tokens::TokenLifetimes;
+use crate::upkeep::access_cleanup::CleanedTenants;
 use crate::{Code, Error, Result, WriteContext};
 
 /// The configuration of the use cases.
@@ -221,7 +203,7 @@ impl ControlPlaneService {
     }
 
     fn refused(&self, error: ProposeError) -> Error {
-        errors::from_propose_error(error, self.defaults.retry_after)
+        crate::error::refusals::from_propose_error(error, self.defaults.retry_after)
     }
 }
 
@@ -255,6 +237,6 @@ fn origin(context: &WriteContext) -> WriteOrigin {
 }
 
 /// The state machine returned the outcome of another command, which is a bug.
-fn unexpected(outcome: &Outcome) -> Error {
+pub(crate) fn unexpected(outcome: &Outcome) -> Error {
     Error::internal(format!("unexpected outcome of a command: {outcome:?}"))
 }

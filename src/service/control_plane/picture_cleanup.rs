@@ -1,9 +1,9 @@
 //! Removes deleted pictures from the bucket.
 
 use super::ControlPlaneService;
-use super::sweep::own_databases;
 use crate::Result;
 use crate::pictures::{PictureService, delete_unused_objects};
+use crate::upkeep::sweep::own_databases;
 use crate::user_store::UserStores;
 use crate::user_store::visits::run_on_each;
 

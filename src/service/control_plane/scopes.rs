@@ -8,7 +8,8 @@ use hellojohn_control::documents::{ClientPatch, Patch, Scope, ScopeCatalogue, Te
 use hellojohn_control::{Command, Outcome, Precondition, Reject, ScopeName, ScopesMode, Slug};
 use hellojohn_domain::applications::usual_scopes::has_usual_scopes;
 
-use super::{ControlPlaneService, errors, origin, unexpected};
+use super::{ControlPlaneService, origin, unexpected};
+use crate::error::refusals;
 use crate::user_store::UserStores;
 use crate::{Code, Error, Result, WriteContext};
 
@@ -68,7 +69,7 @@ impl ControlPlaneService {
         let holding = entry.clients.values().filter(|client| !client.scopes.iter().all(stays));
         let holding: Vec<_> = holding.collect();
         if !holding.iter().all(|client| has_usual_scopes(client, &entry)) {
-            return Err(errors::from_reject(refusal));
+            return Err(refusals::from_reject(refusal));
         }
         let mut changes = Vec::new();
         for client in holding {

@@ -14,10 +14,13 @@ use super::checks::tenant_rules::{TenantRules, check_dsn_is_known_to_all};
 use super::groups::empty_deleted_groups;
 use super::keys::check_known_to_all;
 use super::new_documents::complete_tenant;
-use super::token_revocation::{DeletedDocument, TokenCleanup, revoke_tenant_tokens, wait_for_revocation};
-use super::{CHECKED_ATTEMPTS, ControlPlaneService, errors, unexpected};
-use crate::control_plane::closed_sessions::touches_login_methods;
+use super::{CHECKED_ATTEMPTS, ControlPlaneService, unexpected};
+use crate::error::refusals;
 use crate::request::long_work::parse_message;
+use crate::upkeep::closed_sessions::touches_login_methods;
+use crate::upkeep::token_revocation::{
+    DeletedDocument, TokenCleanup, revoke_tenant_tokens, wait_for_revocation,
+};
 use crate::user_store::UserStores;
 use crate::{AdminRights, Code, Error, Result, WriteContext};
 
@@ -148,10 +151,10 @@ impl ControlPlaneService {
         self.merged_tenant(&self.plane.view(), slug, self.completed(slug, input)?)
     }
 
-    pub(super) fn merged_tenant(&self, view: &View, slug: &Slug, input: TenantInput) -> Result<Tenant> {
+    pub(crate) fn merged_tenant(&self, view: &View, slug: &Slug, input: TenantInput) -> Result<Tenant> {
         let current = view.tenant(slug).map(|entry| entry.tenant.as_ref());
         self.installation(view.global_issuer()).check(slug, &input, current)?;
-        let patch = self.sealing.seal_patch(slug, input).map_err(errors::from_seal_failure)?;
+        let patch = self.sealing.seal_patch(slug, input).map_err(refusals::from_seal_failure)?;
         let base = current.cloned().unwrap_or_else(|| Tenant::new(slug.clone(), self.plane.now()));
         base.merged(&patch, view.format()).map_err(|errors| self.refused(Reject::Invalid { errors }.into()))
     }
@@ -224,7 +227,7 @@ impl ControlPlaneService {
             check_known_to_all(*alg, view.format())?;
         }
         let wants_path = wants_path(&input);
-        let patch = self.sealing.seal_patch(slug, input).map_err(errors::from_seal_failure)?;
+        let patch = self.sealing.seal_patch(slug, input).map_err(refusals::from_seal_failure)?;
         let mut new_keys = self.missing_keys(slug, wants_path, wanted_algs.as_deref()).await?;
         for _ in 0..KEY_ATTEMPTS {
             let command = Command::PutTenant {
@@ -305,7 +308,7 @@ impl ControlPlaneService {
         }
     }
 
-    pub(super) fn installation<'a>(&'a self, global_issuer: &'a str) -> TenantRules<'a> {
+    pub(crate) fn installation<'a>(&'a self, global_issuer: &'a str) -> TenantRules<'a> {
         TenantRules { admin_tenants: &self.defaults.admin_tenants, global_issuer }
     }
 

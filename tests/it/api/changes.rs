@@ -1,6 +1,6 @@
 //! Writes to the control plane: their differences, and their revert.
 
-use hellojohn_service::control_plane::AuditCopy;
+use hellojohn_service::upkeep::AuditCopy;
 use serde_json::{Value, json};
 
 use super::tenant_roles::ADMIN;

@@ -119,8 +119,7 @@ async fn an_interrupted_restore_goes_on_and_tools_of_the_wrong_version_are_passe
     wrap(&mut host, "pg_restore", "");
     world.db.replace_by_empty().await;
     host.succeeds("restore --missing-only");
-    let copy =
-        hellojohn_service::control_plane::AuditCopy::new(world.plane.clone(), world.state.stores.clone());
+    let copy = hellojohn_service::upkeep::AuditCopy::new(world.plane.clone(), world.state.stores.clone());
     until("the record", || async {
         world.state.control_plane.record_restores(&world.state.stores).await.and(copy.run().await).is_ok()
     })

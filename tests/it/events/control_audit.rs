@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use hellojohn_control::audit::{AUDIT_FORMAT, AuditRecord, ChainHead, verify};
-use hellojohn_service::control_plane::AuditCopy;
+use hellojohn_service::upkeep::AuditCopy;
 use hellojohn_service::user_store::UserStores;
 use hellojohn_store::{Dsn, PoolSettings, Pools};
 use serde_json::json;

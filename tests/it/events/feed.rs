@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use hellojohn_control::format::ACCESS_FORMAT;
 use hellojohn_domain::events::EventType;
-use hellojohn_service::control_plane::AuditCopy;
+use hellojohn_service::upkeep::AuditCopy;
 use serde_json::{Value, json};
 use sqlx::Executor as _;
 

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use axum::http::StatusCode;
 use hellojohn_control::documents::CollectorFormat;
-use hellojohn_service::control_plane::AuditCopy;
+use hellojohn_service::upkeep::AuditCopy;
 use serde_json::{Value, json};
 use tokio::time::{Instant, sleep};
 

@@ -4,7 +4,7 @@ use axum::Json;
 use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
 use hellojohn_api::operations::tenants::CleanupPending;
-use hellojohn_service::control_plane::{DeletedDocument, TokenCleanup};
+use hellojohn_service::upkeep::{DeletedDocument, TokenCleanup};
 use serde::Serialize;
 
 use crate::server::read_view::{set_applied, set_etag};

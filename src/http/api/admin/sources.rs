@@ -10,7 +10,8 @@ use hellojohn_api::operations::sources::{
 use hellojohn_control::documents::{SourceField, SourceKey, Tenant};
 use hellojohn_control::{OrganizationId, Slug};
 use hellojohn_service::audit::Administrator;
-use hellojohn_service::control_plane::{ControlPlaneService, DeletedDocument, TokenCleanup};
+use hellojohn_service::control_plane::ControlPlaneService;
+use hellojohn_service::upkeep::{DeletedDocument, TokenCleanup};
 use hellojohn_service::user_store::UserStores;
 use hellojohn_service::users::UserService;
 use hellojohn_service::{Code, Error, WriteContext};

@@ -18,7 +18,7 @@ use tokio::time::Instant;
 use super::permissions::{permissions_digest, read_permissions};
 use crate::access::PREDICTION_TIME;
 use crate::control_plane::ControlPlaneService;
-use crate::control_plane::errors::from_reject;
+use crate::error::refusals::from_reject;
 use crate::user_store::UserStores;
 use crate::{AdminRights, Code, Error, Payload, Principal, Result};
 

@@ -11,7 +11,7 @@ use serde_json::Value;
 
 use super::draft::TenantDraft;
 use crate::Result;
-use crate::control_plane::errors::from_reject;
+use crate::error::refusals::from_reject;
 
 /// The scopes of a tenant whose files name none.
 pub(super) fn default_scopes(has_groups: bool) -> ScopeCatalogue {

@@ -15,9 +15,9 @@ use super::draft::TenantDraft;
 use super::groups::follow_renames;
 use crate::control_plane::checks::login_settings::check_passkey_domain;
 use crate::control_plane::checks::saml_settings::{generate_keys, metadata_bytes};
-use crate::control_plane::errors::from_seal_failure;
 use crate::control_plane::new_documents::{complete_tenant, or_default};
 use crate::control_plane::tenants::{wanted_algs, wants_path};
+use crate::error::refusals::from_seal_failure;
 use crate::request::long_work::parse_message;
 use crate::{Error, Result};
 

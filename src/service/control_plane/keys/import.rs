@@ -9,7 +9,8 @@ use hellojohn_control::documents::{KeySet, NewKey};
 use hellojohn_crypto::keys::{KeyImportError, UnsealedKey};
 use hellojohn_crypto::secret::SecretString;
 
-use crate::control_plane::{ControlPlaneService, FinishedRotation, errors};
+use crate::control_plane::{ControlPlaneService, FinishedRotation};
+use crate::error::refusals;
 use crate::{Error, Result, WriteContext};
 
 impl ControlPlaneService {
@@ -32,7 +33,7 @@ impl ControlPlaneService {
             KeySet::Global => None,
             KeySet::Tenant(slug) => Some(slug),
         };
-        let key = self.sealing.seal_key(tenant, key).map_err(errors::from_seal_failure)?;
+        let key = self.sealing.seal_key(tenant, key).map_err(refusals::from_seal_failure)?;
         let rotation = RotationOptions { alg: Some(key.alg), ..rotation };
         let rotated = self.rotate_to(context, set.clone(), rotation, Some(&key)).await?;
         // The write's own record shows an ordinary rotation.

@@ -14,7 +14,8 @@ use hellojohn_control::format::OIDC_FORMAT;
 use hellojohn_control::{Command, KeyRef, Outcome, Reject, Slug, Timestamp, View};
 
 use self::import::check_in_no_other_set;
-use super::{ControlPlaneService, errors, origin, unexpected};
+use super::{ControlPlaneService, origin, unexpected};
+use crate::error::refusals;
 use crate::user_store::UserStores;
 use crate::{Code, Error, Result, WriteContext};
 
@@ -99,7 +100,7 @@ impl ControlPlaneService {
             && rotation.activate == ActivationTime::WhenVisible
             && !self.was_done(context)
         {
-            return Err(errors::from_reject(Reject::RotationPending { kid: pending.kid.clone() }));
+            return Err(refusals::from_reject(Reject::RotationPending { kid: pending.kid.clone() }));
         }
         let added = self
             .add_keys(context, &set, &algs, &rotation, self.grace_of(&view, &set, &rotation), imported)
@@ -349,7 +350,7 @@ impl ControlPlaneService {
             let key = spare.map_or_else(|| sealing.new_private_key(alg), Ok)?;
             sealing.seal_key(tenant.as_ref(), key)
         });
-        minted.await.map_err(Error::internal)?.map_err(errors::from_seal_failure)
+        minted.await.map_err(Error::internal)?.map_err(refusals::from_seal_failure)
     }
 
     /// Whether every other node could use a key of this algorithm that this node seals.
@@ -392,7 +393,7 @@ pub(super) fn check_known_to_all(alg: Alg, format: u16) -> Result<()> {
     if known_to_all(alg, format) {
         Ok(())
     } else {
-        Err(errors::from_reject(Reject::UpgradePending { needed: OIDC_FORMAT, format }))
+        Err(refusals::from_reject(Reject::UpgradePending { needed: OIDC_FORMAT, format }))
     }
 }
 

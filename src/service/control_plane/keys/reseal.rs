@@ -17,7 +17,8 @@ use serde::{Deserialize, Serialize};
 use tokio::time::{Instant, sleep};
 use uuid::Uuid;
 
-use crate::control_plane::{ControlPlaneService, errors, origin};
+use crate::control_plane::{ControlPlaneService, origin};
+use crate::error::refusals;
 use crate::user_store::UserStores;
 use crate::{Code, Error, Result, WriteContext};
 
@@ -99,7 +100,10 @@ impl ControlPlaneService {
                 )
             })?,
         };
-        self.plane.view().may_write(&Command::Reseal { values: Vec::new() }).map_err(errors::from_reject)?;
+        self.plane
+            .view()
+            .may_write(&Command::Reseal { values: Vec::new() })
+            .map_err(refusals::from_reject)?;
         let members = self.plane.node().check_master_keys_of_members().await;
         members.map_err(|why| Error::new(Code::MasterKeysNotReady).detail(why))?;
         // A new leader may not have applied all secrets yet.
@@ -262,7 +266,7 @@ impl ResealRun<'_> {
                 .map(|backup| OlderBackup { made_at: backup.made_at, place: backup.place })
                 .collect();
         }
-        let reseal = sealing.finished_reseal(&plane.view()).map_err(errors::from_seal_failure)?;
+        let reseal = sealing.finished_reseal(&plane.view()).map_err(refusals::from_seal_failure)?;
         let index = self.propose(Command::FinishReseal { reseal }).await?;
         plane.node().wait_applied_everywhere(index, APPLIED_WITHIN).await;
         Ok(())

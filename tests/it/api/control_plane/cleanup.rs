@@ -7,7 +7,7 @@ use hellojohn_control::documents::ClientPatch;
 use hellojohn_control::{ClientId, Slug};
 use hellojohn_crypto::sealed::Sealer;
 use hellojohn_domain::runtime::rng::OsRng;
-use hellojohn_service::control_plane::TokenCleanup;
+use hellojohn_service::upkeep::TokenCleanup;
 use hellojohn_service::user_store::UserStores;
 use hellojohn_store::pg::sessions::live_clients::LiveSessions;
 use hellojohn_store::{Dsn, PoolSettings, Pools};

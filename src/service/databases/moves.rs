@@ -9,7 +9,8 @@ use hellojohn_crypto::secret::SecretString;
 use hellojohn_store::ownership::DatabaseKind;
 use hellojohn_store::{Database, Outage};
 
-use super::{ControlPlaneService, errors};
+use crate::control_plane::ControlPlaneService;
+use crate::error::refusals;
 use crate::user_store::{UserStores, failed};
 use crate::{Code, Error, Result, WriteContext};
 
@@ -54,7 +55,7 @@ impl ControlPlaneService {
         let target = after.settings.user_store.and_then(|store| store.dsn);
         let database = other_database(stores, slug, target.as_ref())?;
         let command = Command::MoveTenant { slug: slug.clone(), step: MoveStep::Begin { target } };
-        view.rehearse(command.clone(), self.plane.now()).map_err(errors::from_reject)?;
+        view.rehearse(command.clone(), self.plane.now()).map_err(refusals::from_reject)?;
         // The reseal visits one database after the other, and could miss the rows.
         if !self.sealing.secondary_ids().is_empty() && !self.sealing.is_resealed(&view) {
             return Err(

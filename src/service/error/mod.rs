@@ -3,6 +3,8 @@
 //! It knows no HTTP: `http::error` turns the code into a status and a body. The context is logged, and sent only to
 //! administrators who ask for an explanation.
 
+pub(crate) mod refusals;
+
 use std::borrow::Cow;
 use std::fmt;
 use std::time::Duration;

@@ -7,7 +7,7 @@ use hellojohn_control::Reject;
 
 use crate::{Code, Error, FieldError};
 
-pub(super) fn from_propose_error(error: ProposeError, retry_after: Duration) -> Error {
+pub(crate) fn from_propose_error(error: ProposeError, retry_after: Duration) -> Error {
     match error {
         ProposeError::NotLeader { leader } => Error::not_leader(leader.as_deref()),
         ProposeError::Unavailable => Error::no_leader(retry_after),
@@ -17,7 +17,7 @@ pub(super) fn from_propose_error(error: ProposeError, retry_after: Duration) -> 
     }
 }
 
-pub(super) fn from_reject(reject: Reject) -> Error {
+pub(crate) fn from_reject(reject: Reject) -> Error {
     let text = reject.to_string();
     match reject {
         Reject::TenantNotFound => Error::new(Code::TenantNotFound),
@@ -48,7 +48,7 @@ pub(super) fn from_reject(reject: Reject) -> Error {
     }
 }
 
-pub(super) fn from_seal_failure(error: SealFailure) -> Error {
+pub(crate) fn from_seal_failure(error: SealFailure) -> Error {
     match error {
         SealFailure::Key(error) => Error::internal(error),
         SealFailure::Secret(error) => Error::invalid_field("settings", "too_long", error.to_string()),

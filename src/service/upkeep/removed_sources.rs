@@ -8,9 +8,9 @@ use hellojohn_control::documents::{SourceKind, Tenant};
 use hellojohn_control::{OrganizationId, Slug, View};
 use hellojohn_store::Database;
 
-use super::ControlPlaneService;
 use super::sweep::own_databases;
 use super::token_revocation::CATCH_UP;
+use crate::control_plane::ControlPlaneService;
 use crate::access::BoundSource;
 use crate::organizations::take_mapped_roles;
 use crate::user_store::UserStores;
@@ -32,7 +32,7 @@ fn find_tenant_without<'a>(
 
 impl ControlPlaneService {
     /// After a write to the tenant `before`.
-    pub(super) async fn drop_roles_of_removed(&self, stores: &UserStores, before: &Tenant) -> Result<()> {
+    pub(crate) async fn drop_roles_of_removed(&self, stores: &UserStores, before: &Tenant) -> Result<()> {
         // The outcome of the write lacks the sources of organizations.
         let entry = self.tenant(&before.slug)?;
         let after = &entry.tenant;

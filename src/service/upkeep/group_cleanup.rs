@@ -8,10 +8,10 @@ use std::sync::Arc;
 use hellojohn_control::documents::Tenant;
 use hellojohn_domain::runtime::mutex::lock;
 
-use super::ControlPlaneService;
-use super::groups::clear_some;
 use super::token_revocation::CATCH_UP;
 use crate::Result;
+use crate::control_plane::ControlPlaneService;
+use crate::control_plane::groups::clear_some;
 use crate::user_store::UserStores;
 use crate::user_store::visits::run_on_each;
 

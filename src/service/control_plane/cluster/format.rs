@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 
 use hellojohn_control::{Command, Outcome};
 
-use super::{ControlPlaneService, unexpected};
+use crate::control_plane::{ControlPlaneService, unexpected};
 use crate::{Code, Error, Result, WriteContext};
 
 /// What the cluster writes.

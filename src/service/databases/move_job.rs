@@ -15,8 +15,8 @@ use hellojohn_store::maintenance::{TenantCopy, TenantFence};
 use hellojohn_store::{Database, MigrationError, StoreError, TenantGeneration};
 use tokio::time::{sleep, timeout};
 
-use super::ControlPlaneService;
 use super::moves::other_database;
+use crate::control_plane::ControlPlaneService;
 use crate::user_store::UserStores;
 use crate::{Code, Result};
 

@@ -8,8 +8,9 @@ use hellojohn_control::{Command, Slug, View};
 use hellojohn_store::ownership::DatabaseKind;
 use hellojohn_store::{Database, Outage, StoreError};
 
-use super::sweep::own_databases;
-use super::{ControlPlaneService, errors};
+use crate::control_plane::ControlPlaneService;
+use crate::error::refusals;
+use crate::upkeep::sweep::own_databases;
 use crate::user_store::visits::run_on_each;
 use crate::user_store::{UserStores, failed, missing};
 use crate::{Error, Result, WriteContext};
@@ -47,7 +48,7 @@ impl ControlPlaneService {
         };
         // The database must not change hands for a command that is then refused.
         let trial = Command::AcceptDatabase { tenant: tenant.clone(), found: None };
-        self.plane.view().rehearse(trial, self.plane.now()).map_err(errors::from_reject)?;
+        self.plane.view().rehearse(trial, self.plane.now()).map_err(refusals::from_reject)?;
         let database = stores.pools().unused(kind, &dsn);
         database.take_ownership(force).await.map_err(|error| match error.reason() {
             Some(Outage::OwnerStillWrites) => Error::invalid_field(

@@ -6,8 +6,8 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use hellojohn_control::{Slug, TenantEntry};
 use uuid::Uuid;
 
-use super::ControlPlaneService;
 use crate::Result;
+use crate::control_plane::ControlPlaneService;
 use crate::user_store::UserStores;
 use crate::user_store::visits::run_on_each;
 
@@ -16,7 +16,7 @@ type AccessRevisions = (u64, Vec<(Uuid, u64)>);
 
 /// What this node has finished. A new leader goes through each tenant once more.
 #[derive(Debug, Clone, Default)]
-pub(super) struct CleanedTenants(Arc<Mutex<BTreeMap<Slug, AccessRevisions>>>);
+pub(crate) struct CleanedTenants(Arc<Mutex<BTreeMap<Slug, AccessRevisions>>>);
 
 impl CleanedTenants {
     fn lock(&self) -> MutexGuard<'_, BTreeMap<Slug, AccessRevisions>> {

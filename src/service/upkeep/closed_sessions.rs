@@ -15,13 +15,13 @@ use hellojohn_store::pg::sessions::live_clients::LiveSessions;
 use hellojohn_store::pg::sessions::live_logins::{AccountWithLinks, SessionOrigin};
 use uuid::Uuid;
 
-use super::ControlPlaneService;
 use crate::access::{AccountFacts, check_tenant, has_sso_only_provider, without_access};
+use crate::control_plane::ControlPlaneService;
 use crate::user_store::UserStores;
 use crate::{Error, Result};
 
 /// Whether a patch has a field that decides about login methods.
-pub(super) fn touches_login_methods(input: &TenantInput) -> bool {
+pub(crate) fn touches_login_methods(input: &TenantInput) -> bool {
     !input.status.is_keep()
         || match &input.settings {
             Patch::Keep => false,
@@ -60,7 +60,7 @@ impl ControlPlaneService {
     ///
     /// # Errors
     /// `storage_unavailable`, `tenant_db_error`, if the write opens anything.
-    pub(super) async fn prepare_opening(
+    pub(crate) async fn prepare_opening(
         &self,
         stores: &UserStores,
         [before, after]: [&TenantEntry; 2],
@@ -147,7 +147,7 @@ impl ControlPlaneService {
 
     /// Ends the tenant's sessions whose login method is closed to them, and the tokens of users whom their client does not allow.
     /// Each page of sessions is a transaction.
-    pub(super) async fn end_closed_sessions(&self, stores: &UserStores, slug: &Slug) -> Result<()> {
+    pub(crate) async fn end_closed_sessions(&self, stores: &UserStores, slug: &Slug) -> Result<()> {
         let tenant = Arc::clone(&self.tenant(slug)?.tenant);
         if stores.has_no_database(&tenant) {
             return Ok(());

@@ -11,14 +11,14 @@ use hellojohn_control::image::TenantImage;
 use hellojohn_control::{Sealed, TenantEntry};
 use serde_json::{Value, json};
 
-use super::errors::from_seal_failure;
+use crate::error::refusals::from_seal_failure;
 use crate::{Error, Result};
 
 pub(super) struct LaterChanges<'a> {
     /// The tenant, unless it was deleted.
-    pub(super) present: Option<&'a TenantEntry>,
-    pub(super) records: &'a [AuditRecord],
-    pub(super) sealing: &'a Sealing,
+    pub(crate) present: Option<&'a TenantEntry>,
+    pub(crate) records: &'a [AuditRecord],
+    pub(crate) sealing: &'a Sealing,
 }
 
 impl LaterChanges<'_> {

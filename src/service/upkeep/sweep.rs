@@ -10,8 +10,8 @@ use hellojohn_store::pg::audit::retention::AuditRetention;
 use hellojohn_store::pg::upkeep::expired_rows::Sweep;
 use hellojohn_store::pg::upkeep::jobs::JobTurn;
 
-use super::ControlPlaneService;
 use crate::Result;
+use crate::control_plane::ControlPlaneService;
 use crate::health::clock_watch::DeletionClock;
 use crate::user_store::UserStores;
 use crate::user_store::visits::run_on_each;
@@ -123,7 +123,7 @@ impl ControlPlaneService {
 }
 
 /// The tenants that have a database of their own.
-pub(super) fn own_databases(control_plane: &ControlPlaneService) -> Vec<Arc<TenantEntry>> {
+pub(crate) fn own_databases(control_plane: &ControlPlaneService) -> Vec<Arc<TenantEntry>> {
     let view = control_plane.plane.view();
     let own = view.tenants().values().filter(|entry| entry.tenant.settings.user_store.is_some());
     own.cloned().collect()

@@ -12,8 +12,8 @@ use hellojohn_control::audit::AuditRecord;
 use hellojohn_control::limits;
 use tokio::time::Instant;
 
-use super::errors;
 use crate::Result;
+use crate::error::refusals;
 use crate::user_store::UserStores;
 
 /// Records that one statement copies.
@@ -81,7 +81,10 @@ impl AuditCopy {
         if self.lock().is_some_and(early) {
             return Ok(());
         }
-        self.plane.trim_audit(copied).await.map_err(|error| errors::from_propose_error(error, TRIM_EVERY))?;
+        self.plane
+            .trim_audit(copied)
+            .await
+            .map_err(|error| refusals::from_propose_error(error, TRIM_EVERY))?;
         *self.lock() = Some(now);
         Ok(())
     }

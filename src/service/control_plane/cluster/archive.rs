@@ -6,8 +6,8 @@ use std::time::Duration;
 use hellojohn_tasks::TaskContext;
 use tokio::sync::OwnedSemaphorePermit;
 
-use super::ControlPlaneService;
 use crate::audit::{AdminAction, AdminEvent, Administrator};
+use crate::control_plane::ControlPlaneService;
 use crate::user_store::UserStores;
 use crate::{Error, Result};
 

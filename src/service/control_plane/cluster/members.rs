@@ -5,8 +5,8 @@ use std::time::Duration;
 use hellojohn_cluster::{Handover, HandoverError, MemberRefusal, MemberStatus, WriteOrigin};
 use hellojohn_control::{Command, Outcome, limits};
 
-use super::{ControlPlaneService, unexpected};
 use crate::audit::{AdminAction, AdminEvent, Administrator};
+use crate::control_plane::{ControlPlaneService, unexpected};
 use crate::user_store::UserStores;
 use crate::{Code, Error, Result, WriteContext};
 

@@ -10,7 +10,8 @@ use hellojohn_domain::control_plane::change_id::ChangeId;
 use hellojohn_store::pg::audit::control_plane::ChangeQuery;
 
 use super::replaced_secrets::LaterChanges;
-use super::{ControlPlaneService, errors, unexpected};
+use crate::control_plane::{ControlPlaneService, unexpected};
+use crate::error::refusals;
 use crate::user_store::UserStores;
 use crate::{AdminRights, Code, Error, Result, WriteContext};
 
@@ -59,7 +60,7 @@ impl ControlPlaneService {
         let command =
             Command::RestoreTenant { image: Box::new(request.image), replaces, made_at: request.made_at };
         if request.dry_run {
-            let after = view.rehearse(command, self.plane.now()).map_err(errors::from_reject)?;
+            let after = view.rehearse(command, self.plane.now()).map_err(refusals::from_reject)?;
             let revision = after.tenant(slug).ok_or(Code::TenantNotFound)?.tenant.revision;
             return Ok((RestoredTenant { revision, notes }, view.applied_index()));
         }

@@ -5,8 +5,8 @@ use std::sync::PoisonError;
 use hellojohn_control::Timestamp;
 use serde::Serialize;
 
-use super::ControlPlaneService;
 use crate::Result;
+use crate::control_plane::ControlPlaneService;
 use crate::user_store::UserStores;
 
 /// What the global database said when it was last asked.

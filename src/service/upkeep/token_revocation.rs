@@ -14,8 +14,8 @@ use hellojohn_store::pg::sessions::refresh_tokens::RevokedSessions;
 use hellojohn_tasks::TaskContext;
 use uuid::Uuid;
 
-use super::ControlPlaneService;
 use super::sweep::own_databases;
+use crate::control_plane::ControlPlaneService;
 use crate::events::{close_unused_streams, has_events};
 use crate::user_store::UserStores;
 use crate::user_store::visits::run_on_each;
@@ -47,7 +47,7 @@ pub(super) const CATCH_UP: Duration = Duration::from_secs(2);
 const PORTION: i64 = 1000;
 
 /// Waits for a revocation, for a limited time. The job repeats it if it fails.
-pub(super) async fn wait_for_revocation(revocation: impl Future<Output = Result<()>>) -> TokenCleanup {
+pub(crate) async fn wait_for_revocation(revocation: impl Future<Output = Result<()>>) -> TokenCleanup {
     match tokio::time::timeout(PATIENCE, revocation).await {
         Ok(Ok(())) => TokenCleanup::Done,
         Ok(Err(error)) => {
@@ -65,7 +65,7 @@ pub(super) async fn wait_for_revocation(revocation: impl Future<Output = Result<
 ///
 /// # Errors
 /// `storage_unavailable` or `tenant_db_error` if the database cannot be used.
-pub(super) async fn revoke_client_tokens(
+pub(crate) async fn revoke_client_tokens(
     stores: &UserStores,
     tenant: &Tenant,
     client: Uuid,
@@ -80,7 +80,7 @@ pub(super) async fn revoke_client_tokens(
 
 /// Revokes every live family of the tenant. If the tenant is `deleted`, its database records that. Does nothing without a
 /// database.
-pub(super) async fn revoke_tenant_tokens(
+pub(crate) async fn revoke_tenant_tokens(
     stores: &UserStores,
     tenant: &Tenant,
     deleted: bool,
@@ -121,7 +121,7 @@ async fn revoke_client(
 
 /// Revokes in batches and returns the number of sessions. Each batch is a transaction, so that a logout waits for one
 /// batch at most, and no deadlock can occur.
-pub(super) async fn revoke_all(
+pub(crate) async fn revoke_all(
     stores: &UserStores,
     database: &Database,
     slug: &Slug,

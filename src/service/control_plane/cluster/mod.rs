@@ -1,0 +1,3 @@
+pub(super) mod archive;
+pub(super) mod format;
+pub(super) mod members;
