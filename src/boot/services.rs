@@ -37,7 +37,11 @@ use hellojohn_service::accounts::AccountChanges;
 use hellojohn_service::console::api_authorizer::ApiAuthorizer;
 use hellojohn_service::console::explain::{ExplainService, RecentRefusals};
 use hellojohn_service::console::{ConsoleService, ConsoleTickets, DomainCheck};
-use hellojohn_service::control_plane::{ControlPlaneService, ControlPlaneSettings};
+use hellojohn_service::control_plane::{
+    ClusterService, ClusterServiceParts, ControlPlaneParts, ControlPlaneService, ControlPlaneWriter,
+    KeyService, KeyServiceParts,
+};
+use hellojohn_service::databases::{DatabaseService, DatabaseServiceParts};
 use hellojohn_service::delivery::sent_codes::SentCodes;
 use hellojohn_service::delivery::{
     LogoutOutbox, LogoutSender, MailOutbox, MailSamples, MailSender, MailSettings, MailWriter, Outbox,
@@ -62,6 +66,7 @@ use hellojohn_service::provisioning::ProvisioningService;
 use hellojohn_service::registration::{RegistrationParts, RegistrationService};
 use hellojohn_service::request::form_answers::{RepeatedFormParts, RepeatedForms};
 use hellojohn_service::request::limits::RateLimiter;
+use hellojohn_service::request::waiting_reads::WaitingReads;
 use hellojohn_service::roles::{RoleParts, RoleService};
 use hellojohn_service::saml::{SamlParts, SamlService};
 use hellojohn_service::sessions::{SessionParts, Sessions};
@@ -71,6 +76,7 @@ use hellojohn_service::sources::providers::SocialLogins;
 use hellojohn_service::sources::scim::{ScimParts, ScimService};
 use hellojohn_service::tokens::authenticator::Authenticator;
 use hellojohn_service::tokens::{TokenIssuer, TokenLifetimes};
+use hellojohn_service::upkeep::{UpkeepParts, UpkeepService};
 use hellojohn_service::user_store::UserStores;
 use hellojohn_service::users::{UserService, UserServiceParts};
 use hellojohn_store::Pools;
@@ -133,6 +139,8 @@ pub struct Services {
     pub sms: SmsOutbox,
     /// The outboxes of logout notices.
     pub logouts: LogoutOutbox,
+    /// Sweeps and clean-ups of the user databases.
+    pub upkeep: UpkeepService,
 }
 
 impl Services {
@@ -178,16 +186,6 @@ impl Services {
         let keys = Arc::new(KeyOpener::new(signing));
 
         let lifetimes = TokenLifetimes::new(&config.jwt);
-        let defaults = ControlPlaneSettings {
-            grace_seconds: config.control_plane.key_rotation_grace_seconds.map(seconds),
-            lifetimes,
-            client_defaults: config.oauth.client_defaults,
-            retry_after: config.cluster.timers.election_max.max(Duration::from_secs(1)),
-            admin_tenants: Arc::clone(&admin_tenants),
-            public_url: config.server.public_url.clone(),
-            event_retention: config.audit.event_retention(),
-        };
-
         let policy = AdminPolicy {
             enforce: config.admin.enforce,
             subs: config.admin.subs.iter().cloned().collect(),
@@ -198,14 +196,55 @@ impl Services {
         let access = AccessPolicy::new(policy, OpenProviders::new(&config), Arc::clone(&clock));
         let provisioning =
             ProvisioningService::new(stores.clone(), access.clone(), sealing.clone(), outbound.clone());
-        let control_plane = ControlPlaneService::new(
-            plane.clone(),
-            sealing.clone(),
-            defaults,
-            access.clone(),
-            Arc::clone(&hashes),
-            Arc::clone(&pools),
-        );
+        let retry_after = config.cluster.timers.election_max.max(Duration::from_secs(1));
+        let writer = ControlPlaneWriter::new(plane.clone(), retry_after);
+        let waiting_reads = WaitingReads::new(plane.clone(), retry_after);
+        let upkeep = UpkeepService::new(UpkeepParts {
+            plane: plane.clone(),
+            waiting_reads: waiting_reads.clone(),
+            stores: stores.clone(),
+            access: access.clone(),
+            refresh_overlap: lifetimes.refresh_overlap,
+            event_retention: config.audit.event_retention(),
+            retry_after,
+        });
+        let key_service = KeyService::new(KeyServiceParts {
+            plane: plane.clone(),
+            writer: writer.clone(),
+            waiting_reads: waiting_reads.clone(),
+            sealing: sealing.clone(),
+            stores: stores.clone(),
+            grace_seconds: config.control_plane.key_rotation_grace_seconds.map(seconds),
+            lifetimes,
+            client_defaults: config.oauth.client_defaults,
+        });
+        let cluster = ClusterService::new(ClusterServiceParts {
+            plane: plane.clone(),
+            writer: writer.clone(),
+            stores: stores.clone(),
+        });
+        let control_plane = ControlPlaneService::new(ControlPlaneParts {
+            plane: plane.clone(),
+            writer: writer.clone(),
+            keys: key_service.clone(),
+            upkeep: upkeep.clone(),
+            sealing: sealing.clone(),
+            stores: stores.clone(),
+            access: access.clone(),
+            hashes: Arc::clone(&hashes),
+            client_defaults: config.oauth.client_defaults,
+            admin_tenants: Arc::clone(&admin_tenants),
+            public_url: config.server.public_url.clone(),
+        });
+        let databases = DatabaseService::new(DatabaseServiceParts {
+            plane: plane.clone(),
+            writer,
+            control_plane: control_plane.clone(),
+            sealing: sealing.clone(),
+            stores: stores.clone(),
+            admin_tenants: Arc::clone(&admin_tenants),
+            event_retention: config.audit.event_retention(),
+        });
         let authenticator = Authenticator::new(
             plane.clone(),
             stores.clone(),
@@ -520,6 +559,10 @@ impl Services {
         let state = AppState::from(AppParts {
             events,
             control_plane,
+            keys: key_service,
+            cluster,
+            databases,
+            waiting_reads,
             login_service,
             saml,
             federation,
@@ -567,6 +610,7 @@ impl Services {
             mails,
             sms,
             logouts,
+            upkeep,
         })
     }
 }

@@ -17,7 +17,8 @@ use hellojohn_host::heartbeat_file::HeartbeatFile;
 use hellojohn_host::identity_file::IdentityFile;
 use hellojohn_http::api::health::HealthState;
 use hellojohn_http::server::successor;
-use hellojohn_service::control_plane::ControlPlaneService;
+use hellojohn_service::control_plane::{ClusterService, KeyService};
+use hellojohn_service::databases::DatabaseService;
 use hellojohn_service::delivery::{LogoutOutbox, MailOutbox, SmsOutbox};
 use hellojohn_service::events::EventFeed;
 use hellojohn_service::events::webhooks::WebhookService;
@@ -28,7 +29,7 @@ use hellojohn_service::provisioning::ProvisioningService;
 use hellojohn_service::request::limits::RateLimiter;
 use hellojohn_service::saml::SamlService;
 use hellojohn_service::sources::scim::ScimService;
-use hellojohn_service::upkeep::AuditCopy;
+use hellojohn_service::upkeep::{AuditCopy, UpkeepService};
 use hellojohn_service::user_store::UserStores;
 use hellojohn_service::users::UserService;
 use hellojohn_service::{Error, Result};
@@ -39,11 +40,18 @@ use tokio_util::sync::CancellationToken;
 
 /// The parts of a node that jobs use.
 pub struct JobParts {
+    /// The replicated state, and this node in its cluster.
     pub plane: ControlPlane,
     pub watches: NodeWatches,
     pub health: HealthState,
-    /// Tenants, clients and keys.
-    pub control_plane: ControlPlaneService,
+    /// Signing keys and master keys.
+    pub keys: KeyService,
+    /// The members of the cluster.
+    pub cluster: ClusterService,
+    /// Sweeps and clean-ups of the user databases.
+    pub upkeep: UpkeepService,
+    /// Moves, identities and backups of user databases.
+    pub databases: DatabaseService,
     /// Logins.
     pub login_service: LoginService,
     /// Fetches the metadata of SAML parties.
@@ -132,7 +140,7 @@ pub const JOBS: &[Job] = jobs! {
     // does that. A follower drops its spare keys.
     "keys", EveryNode, secs(1), secs(30), View, |node| tend_keys(node);
     // Adds, promotes and removes members where they follow CLUSTER_NODES.
-    "members", Leader, secs(1), secs(30), None, |node| node.control_plane.follow_node_list();
+    "members", Leader, secs(1), secs(30), None, |node| node.cluster.follow_node_list();
     // Note when this node last heard a leader, and tell nodes with an expired certificate that the others have a quorum.
     "quorum", EveryNode, secs(1), secs(5), None, |node| done(async { node.watches.quorum.observe(); });
     "quorum sign", EveryNode, secs(2), secs(3), None, |node| node.watches.quorum.exchange_signs();
@@ -156,21 +164,21 @@ pub const JOBS: &[Job] = jobs! {
         then node.events.shutdown();
     // Revokes tokens of tenants and clients that were deleted or disabled while the database was down, and takes away the
     // roles of removed sources. It also stops the events of tenants that have switched them off.
-    "cleanup", Leader, secs(30), minutes(10), None, |node| node.control_plane.revoke_orphans(&node.stores);
+    "cleanup", Leader, secs(30), minutes(10), None, |node| node.upkeep.revoke_orphans();
     // Takes away the roles of removed sources in organizations. It reads all members, so it is rare.
-    "member roles", Leader, minutes(60), minutes(10), None, |node| node.control_plane.drop_orphaned_member_roles(&node.stores);
+    "member roles", Leader, minutes(60), minutes(10), None, |node| node.upkeep.drop_orphaned_member_roles();
     // Revokes the tokens that a change of `access` or of a group has left over.
-    "access", Leader, secs(30), minutes(10), None, |node| node.control_plane.revoke_lost_access(&node.stores);
+    "access", Leader, secs(30), minutes(10), None, |node| node.upkeep.revoke_lost_access();
     // Removes the members that the deletion of a group has left over.
-    "groups", Leader, secs(15), minutes(10), None, |node| node.control_plane.finish_group_deletions(&node.stores);
+    "groups", Leader, secs(15), minutes(10), None, |node| node.upkeep.finish_group_deletions();
     // Remove expired roles, and disable expired accounts. The second opens the database of every tenant.
     "expiry", EveryNode, secs(5), minutes(2), None, |node| node.users.remove_expired_access(&*node.watches.clock);
     "expiry everywhere", Leader, minutes(5), minutes(10), None, |node| node.users.remove_expired_access_everywhere(&*node.watches.clock);
     // Delete expired rows. The interval is short because a sealed successor must not stay long after its overlap; most
     // rows are due less often. The last of them opens the database of every tenant where this node leads, so it is rare.
-    "sweep", EveryNode, secs(5), secs(60), None, |node| node.control_plane.sweep_global(&node.stores, &*node.watches.clock);
-    "sweep used", EveryNode, secs(5), minutes(2), None, |node| node.control_plane.sweep_used(&node.stores, &*node.watches.clock);
-    "sweep tenants", EveryNode, minutes(5), minutes(10), None, |node| node.control_plane.sweep_tenants(&node.stores, &*node.watches.clock);
+    "sweep", EveryNode, secs(5), secs(60), None, |node| node.upkeep.sweep_global(&*node.watches.clock);
+    "sweep used", EveryNode, secs(5), minutes(2), None, |node| node.upkeep.sweep_used(&*node.watches.clock);
+    "sweep tenants", EveryNode, minutes(5), minutes(10), None, |node| node.upkeep.sweep_tenants(&*node.watches.clock);
     // Connects to Redis, where nodes share their rate limits. Requests never connect.
     "limits", EveryNode, Duration::from_millis(500), secs(5), None, |node| done(node.limits.tend());
     // Send what waits in the outboxes. The limits are for taking messages; sending goes on in the background.
@@ -195,16 +203,16 @@ pub const JOBS: &[Job] = jobs! {
     // Fetches the metadata of SAML providers and applications, each once an hour.
     "saml metadata", EveryNode, minutes(5), minutes(10), None, |node| node.saml.refresh_metadata();
     // Removes deleted pictures from the bucket.
-    "pictures", Leader, minutes(1), minutes(10), None, |node| node.control_plane.clean_bucket(&node.stores, &node.pictures);
+    "pictures", Leader, minutes(1), minutes(10), None, |node| node.pictures.clean_bucket();
     // Reads the time of the last good backup, for its metric and the console.
-    "last backup", EveryNode, secs(30), secs(30), None, |node| node.control_plane.look_up_last_backup(&node.stores);
+    "last backup", EveryNode, secs(30), secs(30), None, |node| node.databases.look_up_last_backup();
     // Record the identities of databases that have none, and add restores to the list of changes.
-    "identity", Leader, secs(2), secs(30), None, |node| node.control_plane.record_global_identity(&node.stores);
-    "own identities", Leader, secs(15), minutes(10), None, |node| node.control_plane.record_own_identities(&node.stores);
-    "restores", Leader, secs(10), secs(30), None, |node| node.control_plane.record_restores(&node.stores);
+    "identity", Leader, secs(2), secs(30), None, |node| node.databases.record_global_identity();
+    "own identities", Leader, secs(15), minutes(10), None, |node| node.databases.record_own_identities();
+    "restores", Leader, secs(10), secs(30), None, |node| node.databases.record_restores();
     "identity file", EveryNode, secs(2), secs(10), None, |node| node.identity_file.update(&node.plane);
     // Moves tenants to another database, one after the other.
-    "moves", Leader, secs(1), minutes(24 * 60), None, |node| node.control_plane.run_moves(&node.stores);
+    "moves", Leader, secs(1), minutes(24 * 60), None, |node| node.databases.run_moves();
     // Lets roles follow the groups of SCIM sources.
     "scim", EveryNode, secs(20), minutes(10), None, |node| node.scim.follow_scim_groups();
     // Drops what this process derived from an older view: opened keys and connection pools of tenants.
@@ -247,8 +255,8 @@ async fn tend_keys(node: &JobParts) -> Result<()> {
         now = node.watches.clock.time_for_keys().await;
     }
     // First, because it works without PostgreSQL, which the other may wait for.
-    let tended = node.control_plane.tend_keys(now).await;
-    let kept = node.control_plane.keep_master_keys(&node.stores).await;
+    let tended = node.keys.tend_keys(now).await;
+    let kept = node.keys.keep_master_keys().await;
     tended.and(kept)
 }
 

@@ -223,7 +223,9 @@ fn the_layers_hold() {
 
 /// A plain semaphore lets one tenant take every place. These files of `src/service/` have a reason for one.
 const PLAIN_SEMAPHORES: &[(&str, &str)] = &[
-    ("control_plane/mod.rs", "keys are made in turn; archives and waits for an index have no tenant"),
+    ("control_plane/cluster/mod.rs", "an archive has no tenant"),
+    ("control_plane/keys/mod.rs", "keys are made in turn"),
+    ("request/waiting_reads.rs", "a wait for an index has no tenant"),
     ("events/fan_out.rs", "each tenant has its own"),
     ("events/mod.rs", "a tenant gets one turn and an eighth of the long polls"),
     ("events/webhooks/collecting.rs", "a turn lasts for one portion"),

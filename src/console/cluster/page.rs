@@ -95,7 +95,7 @@ async fn ask_nodes(visit: &Visit) -> Result<ClusterPage, ApiProblem> {
             ("keys", answers.values().any(serves_keys)),
         ],
         has_no_spare_voter,
-        last_backup: app.control_plane.last_backup(),
+        last_backup: app.databases.last_backup(),
         nodes: nodes.collect(),
         database: DatabaseCards::of(reports.iter().flatten()),
         lost_times: lost_times(&reports),

@@ -54,7 +54,7 @@ impl VisitParts {
         self.check_write(&call.body).await?;
         let (app, ip) = (self.app(), self.requester.ip);
         let excluded_ip = excludes_ip(&change, ip, user.principal.tenant == slug.as_str()).then_some(ip);
-        match Box::pin(app.control_plane.predict_access(&user.principal, &slug, change, &app.stores)).await {
+        match Box::pin(app.control_plane.predict_access(&user.principal, &slug, change)).await {
             Ok(predicted) if excluded_ip.is_some() || !predicted.is_unchanged() => {
                 self.question.get_or_init(|| AccessQuestion { predicted, excluded_ip });
                 Err(ApiProblem { status: StatusCode::CONFLICT, body: None })

@@ -42,10 +42,10 @@ impl FromRequestParts<AppState> for ReadView {
         // node served.
         control_plane.check_knows()?;
         if query.consistency == Some(ReadConsistency::Linearizable) {
-            control_plane.linearize(WAIT).await?;
+            state.waiting_reads.linearize(WAIT).await?;
         }
         if let Some(index) = wanted
-            && !control_plane.wait_applied(index, WAIT).await
+            && !state.waiting_reads.wait_applied(index, WAIT).await
         {
             return Err(Error::index_not_reached().into());
         }

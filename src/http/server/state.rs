@@ -10,7 +10,8 @@ use hellojohn_domain::runtime::opaque_arc::OpaqueArc;
 use hellojohn_domain::runtime::rng::Rng;
 use hellojohn_service::console::explain::ExplainService;
 use hellojohn_service::console::{ConsoleService, DomainCheck, NodeHistory};
-use hellojohn_service::control_plane::ControlPlaneService;
+use hellojohn_service::control_plane::{ClusterService, ControlPlaneService, KeyService};
+use hellojohn_service::databases::DatabaseService;
 use hellojohn_service::delivery::MailSamples;
 use hellojohn_service::events::webhooks::WebhookService;
 use hellojohn_service::events::{EventFeed, ListenerHub};
@@ -23,6 +24,7 @@ use hellojohn_service::pictures::PictureService;
 use hellojohn_service::provisioning::ProvisioningService;
 use hellojohn_service::registration::RegistrationService;
 use hellojohn_service::request::form_answers::RepeatedForms;
+use hellojohn_service::request::waiting_reads::WaitingReads;
 use hellojohn_service::roles::RoleService;
 use hellojohn_service::saml::SamlService;
 use hellojohn_service::sources::scim::ScimService;
@@ -42,8 +44,16 @@ pub struct AppState(OpaqueArc<AppParts>);
 /// What [`AppState`] holds.
 #[derive(Debug)]
 pub struct AppParts {
-    /// Tenants, clients, scopes and keys.
+    /// Tenants, clients, groups and scopes.
     pub control_plane: ControlPlaneService,
+    /// Signing keys and master keys.
+    pub keys: KeyService,
+    /// Members, leader and format of the cluster.
+    pub cluster: ClusterService,
+    /// Moves, restores and identities of user databases.
+    pub databases: DatabaseService,
+    /// Reads that wait for a newer view.
+    pub waiting_reads: WaitingReads,
     /// Login, refresh, logout.
     pub login_service: LoginService,
     /// SAML as service provider and as identity provider.
@@ -130,6 +140,9 @@ macro_rules! part {
 
 part!(
     control_plane: ControlPlaneService,
+    keys: KeyService,
+    cluster: ClusterService,
+    databases: DatabaseService,
     login_service: LoginService,
     saml: SamlService,
     federation: FederationService,

@@ -7,7 +7,6 @@ use hellojohn_domain::control_plane::change_id::ChangeId;
 use hellojohn_store::pg::audit::control_plane::ChangeQuery;
 
 use super::ControlPlaneService;
-use crate::user_store::UserStores;
 use crate::{AdminRights, Code, Result};
 
 /// Most writes with one number that are looked at. Each recovery can add one.
@@ -21,13 +20,13 @@ impl ControlPlaneService {
     ///
     /// # Errors
     /// `storage_unavailable`.
-    pub async fn undone_changes(&self, first: u64, stores: &UserStores) -> Result<Vec<Range<u64>>> {
+    pub async fn undone_changes(&self, first: u64) -> Result<Vec<Range<u64>>> {
         // A restore leaves no undone change among those that wait.
         if self.plane.view().audit().first().is_some_and(|waiting| waiting <= first) {
             return Ok(Vec::new());
         }
         let query = ChangeQuery { action: Some(RESTORE_ACTION.to_owned()), first, ..ChangeQuery::default() };
-        Ok(undone_by(&self.changes(&AdminRights::Installation, query, RESTORES, stores).await?))
+        Ok(undone_by(&self.changes(&AdminRights::Installation, query, RESTORES).await?))
     }
 
     /// At most `limit` changes that the caller may see, the newest first.
@@ -39,12 +38,11 @@ impl ControlPlaneService {
         rights: &AdminRights,
         query: ChangeQuery,
         limit: usize,
-        stores: &UserStores,
     ) -> Result<Vec<AuditRecord>> {
         let query = self.changes_within(rights, query)?;
         // The state first: a record leaves it only after the database has it.
         let mut found = self.waiting_changes(&query, limit);
-        if let Some(global) = stores.pools().global() {
+        if let Some(global) = self.stores.pools().global() {
             found.extend(global.changes(&query, limit).await?);
         }
         found.sort_by_key(|record| std::cmp::Reverse(ChangeId::of(record)));
@@ -57,22 +55,14 @@ impl ControlPlaneService {
     ///
     /// # Errors
     /// `change_not_found`, also for one of a foreign tenant; `storage_unavailable`.
-    pub async fn find_change(
-        &self,
-        rights: &AdminRights,
-        id: ChangeId,
-        stores: &UserStores,
-    ) -> Result<AuditRecord> {
+    pub async fn find_change(&self, rights: &AdminRights, id: ChangeId) -> Result<AuditRecord> {
         let before = Some(ChangeId { seq: id.seq.saturating_add(1), hash: [0; 3] });
         let query =
             self.changes_within(rights, ChangeQuery { first: id.seq, before, ..ChangeQuery::default() })?;
         let among = |records: Vec<AuditRecord>| records.into_iter().find(|record| ChangeId::of(record) == id);
         match among(self.waiting_changes(&query, 1)) {
             Some(waiting) => Ok(waiting),
-            None => {
-                Ok(among(self.changes(rights, query, SAME_NUMBER, stores).await?)
-                    .ok_or(Code::ChangeNotFound)?)
-            }
+            None => Ok(among(self.changes(rights, query, SAME_NUMBER).await?).ok_or(Code::ChangeNotFound)?),
         }
     }
 

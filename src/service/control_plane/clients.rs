@@ -21,10 +21,7 @@ use crate::audit::{AdminAction, AdminEvent, Administrator};
 use crate::error::refusals;
 use crate::oauth::client_authentication::allows_short_secret;
 use crate::request::long_work::parse_message;
-use crate::upkeep::token_revocation::{
-    DeletedDocument, TokenCleanup, revoke_all, revoke_client_tokens, wait_for_revocation,
-};
-use crate::user_store::UserStores;
+use crate::upkeep::{DeletedDocument, TokenCleanup, wait_for_revocation};
 use crate::{AdminRights, Code, Error, Principal, Result, WriteCondition, WriteContext};
 
 /// A client that was created or changed.
@@ -137,7 +134,6 @@ impl ControlPlaneService {
         client_id: &ClientId,
         patch: ClientPatch,
         brought: Option<SecretString>,
-        stores: &UserStores,
     ) -> Result<StoredClient> {
         context.principal.rights.check_tenant(slug)?;
         let patch = self.checked_client_patch(slug, client_id, patch).await?;
@@ -154,8 +150,7 @@ impl ControlPlaneService {
         if secret.shown.is_none() {
             self.check_brought_secret(context, slug, client_id, &patch, secret.kept.hash)?;
         }
-        let changes_access =
-            Box::pin(self.prepare_client_opening(context, slug, client_id, &patch, stores)).await?;
+        let changes_access = Box::pin(self.prepare_client_opening(context, slug, client_id, &patch)).await?;
         let written = match context.principal.rights {
             AdminRights::Installation => {
                 Box::pin(self.write_client(context, slug, client_id, patch, &secret)).await?
@@ -164,14 +159,8 @@ impl ControlPlaneService {
         };
         let put = self.answer(slug, context, written, secret)?;
         let closed = (!put.client.enabled).then_some(put.client.id);
-        self.finish_client_writes(
-            context,
-            slug,
-            closed.as_slice(),
-            changes_access && put.client.enabled,
-            stores,
-        )
-        .await;
+        self.finish_client_writes(context, slug, closed.as_slice(), changes_access && put.client.enabled)
+            .await;
         Ok(put)
     }
 
@@ -190,7 +179,7 @@ impl ControlPlaneService {
             super::checks::saml_settings::complete_application(&mut patch, stored, view.format())
         })
         .await?;
-        if patch.admin_role.as_set().is_some() && self.defaults.admin_tenants.contains(slug) {
+        if patch.admin_role.as_set().is_some() && self.admin_tenants.contains(slug) {
             let why =
                 "whoever manages a tenant of ADMIN_TENANTS could become sys:admin, so it has no tenant roles";
             return Err(Error::invalid_field("admin_role", "admin_tenant", why));
@@ -207,7 +196,6 @@ impl ControlPlaneService {
         slug: &Slug,
         closed: &[uuid::Uuid],
         changes_access: bool,
-        stores: &UserStores,
     ) {
         if !closed.is_empty()
             && !context.was_replayed()
@@ -215,7 +203,7 @@ impl ControlPlaneService {
         {
             for id in closed {
                 let (all, now) = (RevokedSessions::OfClient, self.plane.now());
-                let revocation = Box::pin(revoke_client_tokens(stores, &entry.tenant, *id, all, now));
+                let revocation = Box::pin(self.upkeep.revoke_client_tokens(&entry.tenant, *id, all, now));
                 if matches!(wait_for_revocation(revocation).await, TokenCleanup::Pending) {
                     // The job does the rest.
                     break;
@@ -223,7 +211,7 @@ impl ControlPlaneService {
             }
         }
         if changes_access {
-            wait_for_revocation(Box::pin(self.end_closed_sessions(stores, slug))).await;
+            wait_for_revocation(Box::pin(self.upkeep.end_closed_sessions(slug))).await;
         }
     }
 
@@ -234,7 +222,6 @@ impl ControlPlaneService {
         slug: &Slug,
         client_id: &ClientId,
         patch: &ClientPatch,
-        stores: &UserStores,
     ) -> Result<bool> {
         let view = self.plane.view();
         let Some((before, old)) = view.tenant(slug).zip(view.client(slug, client_id)) else {
@@ -244,7 +231,9 @@ impl ControlPlaneService {
             && patch.providers.is_keep()
             && patch.access.is_keep()
             && patch.exclude_organization_accounts.is_keep();
-        if keeps_access && !passes_tokens_on(old) && !old.allows_password_grant() || self.was_done(context) {
+        if keeps_access && !passes_tokens_on(old) && !old.allows_password_grant()
+            || self.writer.was_done(context)
+        {
             return Ok(false);
         }
         // The write itself says what is wrong with a patch.
@@ -252,11 +241,11 @@ impl ControlPlaneService {
         let (tenant, now) = (&before.tenant, self.plane.now());
         // These would get all rights of their user once the client is no proxy, agent or SAML client.
         if passes_tokens_on(old) && !passes_tokens_on(&new) {
-            Box::pin(revoke_client_tokens(stores, tenant, old.id, RevokedSessions::WithUserRights, now))
+            Box::pin(self.upkeep.revoke_client_tokens(tenant, old.id, RevokedSessions::WithUserRights, now))
                 .await?;
         }
         if old.allows_password_grant() && !new.allows_password_grant() {
-            Box::pin(revoke_client_tokens(stores, tenant, old.id, RevokedSessions::OfPasswordGrant, now))
+            Box::pin(self.upkeep.revoke_client_tokens(tenant, old.id, RevokedSessions::OfPasswordGrant, now))
                 .await?;
         }
         let changes_access = new.providers != old.providers
@@ -264,7 +253,7 @@ impl ControlPlaneService {
             || new.exclude_organization_accounts != old.exclude_organization_accounts;
         let mut after = TenantEntry::clone(before);
         after.clients.insert(client_id.clone(), Arc::new(new));
-        self.prepare_opening(stores, [before, &after], Some(client_id)).await?;
+        self.upkeep.prepare_opening(before, &after, Some(client_id)).await?;
         Ok(changes_access)
     }
 
@@ -288,7 +277,7 @@ impl ControlPlaneService {
                 written => return written,
             }
         }
-        Err(Error::busy(self.defaults.retry_after))
+        Err(self.writer.busy())
     }
 
     /// Proposes the patch, with the defaults if the client is new.
@@ -311,23 +300,26 @@ impl ControlPlaneService {
         for _ in 0..DEFAULT_ATTEMPTS {
             let view = self.plane.view();
             let entry = view.tenant(slug).filter(|entry| !entry.clients.contains_key(client_id));
-            let Some(entry) = entry.filter(|_| !self.was_done(context)) else { break };
+            let Some(entry) = entry.filter(|_| !self.writer.was_done(context)) else { break };
             let mut complete = complete_client(patch.clone(), entry);
             share_usernames(&mut complete, view.format());
             let adds_scopes = complete.scopes != patch.scopes;
             let creation = context.for_new_document();
             let creates = creation.is_some();
             let creation = creation.unwrap_or_else(|| context.clone());
-            match self.write_with(&creation, sealed.clone(), command(complete)).await {
+            match self.writer.write_with(&creation, sealed.clone(), command(complete)).await {
                 // Somebody else made it in the meantime.
                 Err(ProposeError::Rejected(Reject::PreconditionFailed { .. })) if creates => {}
                 // A default scope left the scope catalogue in the meantime.
                 Err(ProposeError::Rejected(Reject::Invalid { errors }))
                     if adds_scopes && errors.iter().all(|error| error.code == UNKNOWN_SCOPE) => {}
-                written => return written.map_err(|error| self.refused(error)),
+                written => return written.map_err(|error| self.writer.refused(error)),
             }
         }
-        self.write_with(context, sealed, command(patch)).await.map_err(|error| self.refused(error))
+        self.writer
+            .write_with(context, sealed, command(patch))
+            .await
+            .map_err(|error| self.writer.refused(error))
     }
 
     /// Gives a confidential client a new secret. The old ones stay valid for `overlap_seconds`.
@@ -348,7 +340,7 @@ impl ControlPlaneService {
         let known = self.tenant(slug).ok().and_then(|entry| entry.clients.get(client_id).cloned());
         check_service_account_write(&context.principal, known.as_ref(), None)?;
         let signs = |client: &Arc<Client>| client.token_endpoint_auth_method.uses_jwt();
-        if !self.was_done(context) && known.as_ref().is_some_and(signs) {
+        if !self.writer.was_done(context) && known.as_ref().is_some_and(signs) {
             return Err(Error::invalid_field(
                 "token_endpoint_auth_method",
                 "signing_client",
@@ -364,7 +356,8 @@ impl ControlPlaneService {
             overlap_seconds,
         };
         let sealed = self.sealed_answer(context, slug, &secret)?;
-        let written = self.write_with(context, sealed, command).await.map_err(|e| self.refused(e))?;
+        let written =
+            self.writer.write_with(context, sealed, command).await.map_err(|e| self.writer.refused(e))?;
         self.answer(slug, context, written, secret)
     }
 
@@ -381,7 +374,7 @@ impl ControlPlaneService {
             let (text, kept) = self.sealing.new_client_secret();
             return Ok(ClientSecretToGive { kept, shown: Some(text) });
         };
-        check_strength(&text, allows_short || self.was_done(context))?;
+        check_strength(&text, allows_short || self.writer.was_done(context))?;
         Ok(ClientSecretToGive { kept: self.hash_brought_secret(slug, client_id, text).await?, shown: None })
     }
 
@@ -394,7 +387,7 @@ impl ControlPlaneService {
         patch: &ClientPatch,
         hash: SecretHash,
     ) -> Result<()> {
-        if self.was_done(context) {
+        if self.writer.was_done(context) {
             return Ok(());
         }
         let view = self.plane.view();
@@ -402,7 +395,7 @@ impl ControlPlaneService {
         let new = || Client::new(self.sealing.new_id(), client_id.clone(), self.plane.now());
         let base = current.map_or_else(new, |client| Client::clone(client));
         let merged = base.merged(patch, view.format());
-        let client = merged.map_err(|errors| self.refused(Reject::Invalid { errors }.into()))?;
+        let client = merged.map_err(|errors| self.writer.refused(Reject::Invalid { errors }.into()))?;
         if client.client_type == ClientType::Public {
             return Err(Error::invalid_field(SECRET, "public_client", "a public client has no secret"));
         }
@@ -460,26 +453,25 @@ impl ControlPlaneService {
         context: &WriteContext,
         slug: &Slug,
         client_id: &ClientId,
-        stores: &UserStores,
     ) -> Result<DeletedDocument> {
         context.principal.rights.check_tenant(slug)?;
         let entry = self.tenant_to_delete(context, slug)?;
         if let Some(entry) = &entry
             && entry.clients.contains_key(client_id)
-            && !self.was_done(context)
+            && !self.writer.was_done(context)
         {
             check_is_unnamed(entry, client_id)?;
         }
         let command = Command::DeleteClient { slug: slug.clone(), client_id: client_id.clone() };
-        let written = self.write(context, command).await.map_err(|e| self.refused(e))?;
+        let written = self.writer.write(context, command).await.map_err(|e| self.writer.refused(e))?;
         match (written.outcome, entry) {
             (Outcome::ClientDeleted { id }, Some(entry)) if !context.was_replayed() => {
                 if let Some(client) = entry.clients.get(client_id) {
-                    stores.forget_used_uris(&entry.tenant, client).await;
+                    self.stores.forget_used_uris(&entry.tenant, client).await;
                 }
                 let (all, now) = (RevokedSessions::OfClient, self.plane.now());
                 let cleanup =
-                    wait_for_revocation(revoke_client_tokens(stores, &entry.tenant, id, all, now)).await;
+                    wait_for_revocation(self.upkeep.revoke_client_tokens(&entry.tenant, id, all, now)).await;
                 Ok(DeletedDocument { index: written.index, cleanup })
             }
             // The deletion was done before; the job revokes the tokens that are left.
@@ -501,11 +493,10 @@ impl ControlPlaneService {
         slug: &Slug,
         client_id: &ClientId,
         precondition: WriteCondition,
-        stores: &UserStores,
     ) -> Result<()> {
         let event = AdminEvent::of_tenant(by, AdminAction::RevokeClient, slug).to(client_id.as_str());
-        let result = self.revoke_tokens(&event, slug, client_id, precondition, stores).await;
-        stores.audit_refusal(&event, result).await
+        let result = self.revoke_tokens(&event, slug, client_id, precondition).await;
+        self.stores.audit_refusal(&event, result).await
     }
 
     async fn revoke_tokens(
@@ -514,7 +505,6 @@ impl ControlPlaneService {
         slug: &Slug,
         client_id: &ClientId,
         precondition: WriteCondition,
-        stores: &UserStores,
     ) -> Result<()> {
         let entry = Arc::clone(event.by.rights.tenant(&self.plane.view(), slug)?);
         let client = entry.clients.get(client_id).ok_or_else(|| Error::new(Code::ClientNotFound))?;
@@ -526,16 +516,16 @@ impl ControlPlaneService {
         if !holds {
             return Err(Error::precondition_failed(Some(client.revision)));
         }
-        if stores.has_no_database(&entry.tenant) {
-            return stores.audit_outcome(event, Ok(())).await;
+        if self.stores.has_no_database(&entry.tenant) {
+            return self.stores.audit_outcome(event, Ok(())).await;
         }
-        let mut work = stores.begin(&entry.tenant).await?;
+        let mut work = self.stores.begin(&entry.tenant).await?;
         let (all, now) = (RevokedSessions::OfClient(client.id), self.plane.now());
         work.client_revocations().record(Some(client.id), now).await?;
         // The first batch is committed together with the audit event, the others after it.
         work.refresh_tokens().revoke_some(all, now).await?;
-        stores.commit_with_audit(work, &[*event]).await?;
-        revoke_all(stores, &stores.database(&entry.tenant)?, slug, all, now).await?;
+        self.stores.commit_with_audit(work, &[*event]).await?;
+        self.upkeep.revoke_all(&self.stores.database(&entry.tenant)?, slug, all, now).await?;
         Ok(())
     }
 }

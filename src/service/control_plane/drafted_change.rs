@@ -11,7 +11,6 @@ use tokio::time::Instant;
 
 use super::ControlPlaneService;
 use crate::access::{AccountLoss, PREDICTION_TIME};
-use crate::user_store::UserStores;
 use crate::{AdminTask, Code, Principal, Result};
 
 /// A write that has not been made yet.
@@ -32,7 +31,6 @@ impl ControlPlaneService {
         author: &Principal,
         slug: &Slug,
         change: DraftedChange,
-        stores: &UserStores,
     ) -> Result<PredictedAccess> {
         author.rights.check_task(AdminTask::Manage)?;
         let before = Arc::clone(author.rights.tenant(&self.plane.view(), slug)?);
@@ -46,16 +44,23 @@ impl ControlPlaneService {
                 let patch = Box::pin(self.checked_client_patch(slug, &client_id, *patch)).await?;
                 let new = old
                     .merged(&patch, self.plane.view().format())
-                    .map_err(|errors| self.refused(Reject::Invalid { errors }.into()))?;
+                    .map_err(|errors| self.writer.refused(Reject::Invalid { errors }.into()))?;
                 after.clients.insert(client_id, Arc::new(new));
             }
             DraftedChange::Account(user, loss) => {
                 return Ok(self
                     .access
-                    .predict_account_loss(stores, &before, user, &loss, author.account_in(&before), deadline)
+                    .predict_account_loss(
+                        &self.stores,
+                        &before,
+                        user,
+                        &loss,
+                        author.account_in(&before),
+                        deadline,
+                    )
                     .await);
             }
         }
-        Ok(self.access.predict(stores, &before, &after, author.account_in(&before), deadline).await)
+        Ok(self.access.predict(&self.stores, &before, &after, author.account_in(&before), deadline).await)
     }
 }

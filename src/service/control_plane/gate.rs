@@ -8,11 +8,13 @@ use crate::{Code, Error, LeaderGate, Result};
 
 impl LeaderGate for ControlPlaneService {
     fn check(&self) -> Result<()> {
-        self.plane.node().check_writable().map_err(|error| self.refused(error))
+        self.plane.node().check_writable().map_err(|error| self.writer.refused(error))
     }
 
     fn let_in(&self) -> BoxFuture<'_, Result<()>> {
-        Box::pin(async { self.plane.node().wait_until_writable().await.map_err(|error| self.refused(error)) })
+        Box::pin(async {
+            self.plane.node().wait_until_writable().await.map_err(|error| self.writer.refused(error))
+        })
     }
 
     // This and `applied_index` take the whole view, because the cache of responses asks before a request has a context.
@@ -28,7 +30,7 @@ impl LeaderGate for ControlPlaneService {
     }
 
     fn check_may_publish(&self) -> Result<()> {
-        if self.pools.global().is_some_and(Database::is_of_other_cluster) {
+        if self.stores.pools().global().is_some_and(Database::is_of_other_cluster) {
             let detail = "the global database belongs to another cluster than this node; see /readyz";
             return Err(Error::storage_unavailable("a refused cluster publishes no keys").detail(detail));
         }

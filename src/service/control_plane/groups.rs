@@ -6,7 +6,6 @@ use hellojohn_api::operations::tenants::TenantInput;
 use hellojohn_control::Slug;
 use hellojohn_control::documents::{ClientPatch, GroupPatch, Patch, SettingsPatch, Tenant, TenantApiPatch};
 use hellojohn_domain::roles::role::Role;
-use hellojohn_store::UnitOfWork;
 
 use super::checks::login_settings::changed;
 use super::{CHECKED_ATTEMPTS, ControlPlaneService};
@@ -24,11 +23,10 @@ impl ControlPlaneService {
         slug: &Slug,
         name: &Role,
         patch: Patch<GroupPatch>,
-        stores: &UserStores,
     ) -> Result<(Arc<Tenant>, bool, u64)> {
         let tenant = Arc::clone(&context.principal.rights.tenant(&self.plane.view(), slug)?.tenant);
         let (is_new, mut context) = (!tenant.settings.groups.contains_key(name.as_str()), context.clone());
-        if is_new && patch == Patch::Clear && !self.was_done(&context) {
+        if is_new && patch == Patch::Clear && !self.writer.was_done(&context) {
             return Err(Code::GroupNotFound.into());
         }
         if is_new && context.precondition == WriteCondition::Absent {
@@ -39,7 +37,7 @@ impl ControlPlaneService {
             ..SettingsPatch::default()
         };
         let input = TenantInput { settings: Patch::Set(settings), ..TenantInput::default() };
-        let (tenant, _, index) = Box::pin(self.put_tenant(&context, slug, input, stores))
+        let (tenant, _, index) = Box::pin(self.put_tenant(&context, slug, input))
             .await
             .map_err(|error| with_fields_of_group(error, name))?;
         Ok((tenant, is_new, index))
@@ -54,11 +52,10 @@ impl ControlPlaneService {
         context: &WriteContext,
         slug: &Slug,
         [old, new]: [&Role; 2],
-        stores: &UserStores,
     ) -> Result<(Arc<Tenant>, u64)> {
         for _ in 0..CHECKED_ATTEMPTS {
             let tenant = Arc::clone(&context.principal.rights.tenant(&self.plane.view(), slug)?.tenant);
-            if !self.was_done(context) {
+            if !self.writer.was_done(context) {
                 // In these cases `renamedFrom` can be accepted without a rename.
                 if !tenant.settings.groups.contains_key(old.as_str()) {
                     return Err(Code::GroupNotFound.into());
@@ -70,31 +67,26 @@ impl ControlPlaneService {
             }
             let patch = GroupPatch { renamed_from: Patch::Set(old.to_string()), ..GroupPatch::default() };
             let checked = context.for_checked_document(Some(tenant.revision));
-            match Box::pin(self.write_group(&checked, slug, new, Patch::Set(patch), stores)).await {
+            match Box::pin(self.write_group(&checked, slug, new, Patch::Set(patch))).await {
                 Ok((tenant, _, index)) => return Ok((tenant, index)),
                 Err(error) if error.code() == Code::PreconditionFailed && context.is_unconditional() => {}
                 Err(error) => return Err(with_field_of_rename(error)),
             }
         }
-        Err(Error::busy(self.defaults.retry_after))
+        Err(self.writer.busy())
     }
 
     /// Empties the deleted groups whose names a patch takes again, so that the new groups inherit no member. Refuses to rename
     /// a group to a role that is in use.
-    pub(super) async fn prepare_new_groups(
-        &self,
-        slug: &Slug,
-        input: &TenantInput,
-        stores: &UserStores,
-    ) -> Result<()> {
+    pub(super) async fn prepare_new_groups(&self, slug: &Slug, input: &TenantInput) -> Result<()> {
         let (Ok(entry), Some(settings)) = (self.tenant(slug), input.settings.as_set()) else { return Ok(()) };
         let (tenant, groups) = (&*entry.tenant, Vec::from_iter(changed(&settings.groups)));
         for (name, group) in groups {
             let is_renamed = group.renamed_from.as_set().is_some_and(|old| tenant.is_rename(old, name));
             if tenant.deleted_groups.contains(name) {
-                empty_group(stores, tenant, name).await?;
+                self.upkeep.empty_group(tenant, name).await?;
             } else if is_renamed && !tenant.settings.groups.contains_key(name) {
-                check_role_is_unused(stores, tenant, name).await?;
+                check_role_is_unused(&self.stores, tenant, name).await?;
             }
         }
         Ok(())
@@ -147,35 +139,6 @@ async fn check_role_is_unused(stores: &UserStores, tenant: &Tenant, name: &str) 
         return Err(Error::invalid_field(format!("settings.groups.{name}.renamedFrom"), "name_taken", why));
     }
     Ok(())
-}
-
-/// After the write that has turned `before` into `after`. A job removes the members that a failure leaves.
-pub(super) async fn empty_deleted_groups(stores: &UserStores, before: &Tenant, after: &Tenant) -> Result<()> {
-    let is_gone = |tenant: &Tenant, name: &str| tenant.deleted_groups.contains(tenant.present_name(name));
-    for name in &after.deleted_groups {
-        if is_gone(after, name) && !is_gone(before, name) {
-            empty_group(stores, after, name).await?;
-        }
-    }
-    Ok(())
-}
-
-async fn empty_group(stores: &UserStores, tenant: &Tenant, name: &str) -> Result<()> {
-    let mut has_more = !stores.has_no_database(tenant);
-    while has_more {
-        let mut work = stores.begin(tenant).await?;
-        has_more = clear_some(&mut work, tenant, name).await?;
-        work.commit().await?;
-    }
-    Ok(())
-}
-
-/// Moves some rows of a renamed group, or erases some of a deleted one. False if the name had no holder left.
-pub(crate) async fn clear_some(work: &mut UnitOfWork, tenant: &Tenant, name: &str) -> Result<bool> {
-    Ok(match tenant.renamed_groups.get(name) {
-        Some(renamed) => Box::pin(work.roles().move_some(name, &renamed.to)).await?,
-        None => work.roles().erase_some(name).await?,
-    })
 }
 
 /// Gives the names in the groups of a patch the form that stored roles have.

@@ -26,23 +26,22 @@ const COMPATIBLE_ALGS: [Alg; 2] = [Alg::Rs256, Alg::EdDsa];
 /// a second, unless a founder is down.
 const SETTLES_WITHIN: Duration = Duration::from_secs(10);
 
-impl ControlPlaneService {
-    /// The defaults of new tenants. Until every node knows the newer ones, a tenant cannot record them. Without a global
-    /// RSA key nobody could log in with them.
-    pub(super) fn defaults_of_new_tenants(&self, view: &View) -> ClientDefaults {
-        let formed =
-            || view.formation().map_or(ClientDefaults::Strict, |formation| formation.client_defaults());
-        let has_key = view.global_keys().active(Alg::Rs256).is_some();
-        if view.format() < APPLICATIONS_FORMAT || !has_key {
-            ClientDefaults::Strict
-        } else {
-            self.defaults.client_defaults.unwrap_or_else(formed)
-        }
+/// The defaults of new tenants. Until every node knows the newer ones, a tenant cannot record them. Without a global
+/// RSA key nobody could log in with them. `configured` is `CLIENT_DEFAULTS`.
+pub(super) fn defaults_of_new_tenants(view: &View, configured: Option<ClientDefaults>) -> ClientDefaults {
+    let formed = || view.formation().map_or(ClientDefaults::Strict, |formation| formation.client_defaults());
+    let has_key = view.global_keys().active(Alg::Rs256).is_some();
+    if view.format() < APPLICATIONS_FORMAT || !has_key {
+        ClientDefaults::Strict
+    } else {
+        configured.unwrap_or_else(formed)
     }
+}
 
+impl ControlPlaneService {
     /// Waits until a new cluster has what new tenants need. The time is limited for all tenants together.
     pub(super) async fn wait_until_settled(&self) {
-        if self.defaults.client_defaults == Some(ClientDefaults::Strict) {
+        if self.client_defaults == Some(ClientDefaults::Strict) {
             return;
         }
         let by = *self.settled_by.get_or_init(|| Instant::now() + SETTLES_WITHIN);

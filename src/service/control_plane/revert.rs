@@ -12,7 +12,6 @@ use serde_json::{Value, json};
 
 use super::checks::tenant_admin_rules;
 use super::{CHECKED_ATTEMPTS, ControlPlaneService};
-use crate::user_store::UserStores;
 use crate::{Code, Error, Result, WriteContext};
 
 /// Most later changes of the document that are searched for the one in the way.
@@ -30,22 +29,17 @@ impl ControlPlaneService {
     ///
     /// # Errors
     /// `change_not_found`, `no_revert`, `changed_again`, and the errors of the write.
-    pub async fn revert(
-        &self,
-        context: &WriteContext,
-        id: ChangeId,
-        stores: &UserStores,
-    ) -> Result<(AuditRecord, u64)> {
-        let change = self.find_change(&context.principal.rights, id, stores).await?;
+    pub async fn revert(&self, context: &WriteContext, id: ChangeId) -> Result<(AuditRecord, u64)> {
+        let change = self.find_change(&context.principal.rights, id).await?;
         let members = RevertObstacle::check(&change)
             .map_err(|why| Error::new(Code::NoRevert).detail(format!("change {id} has no revert: {why}")))?;
         for _ in 0..CHECKED_ATTEMPTS {
-            match Box::pin(self.put_back(context, &change, members, stores)).await {
+            match Box::pin(self.put_back(context, &change, members)).await {
                 Err(error) if error.code() == Code::PreconditionFailed && context.is_unconditional() => {}
                 written => return written.map(|index| (change, index)),
             }
         }
-        Err(Error::busy(self.defaults.retry_after))
+        Err(self.writer.busy())
     }
 
     /// Checks the members, and writes them on the condition that the document is still the checked one.
@@ -54,7 +48,6 @@ impl ControlPlaneService {
         context: &WriteContext,
         change: &AuditRecord,
         members: &[ChangedMember],
-        stores: &UserStores,
     ) -> Result<u64> {
         let slug: &Slug = change.tenant.as_ref().ok_or(Code::NoRevert)?;
         let deleted = || Error::new(Code::ChangedAgain).detail("the document was deleted after this change");
@@ -78,24 +71,24 @@ impl ControlPlaneService {
             None => (RevertedDocument::Tenant, (&*entry.tenant).into(), entry.tenant.revision),
         };
         if let Some(member) = members.iter().find(|member| !present.still_has(member))
-            && !self.was_done(context)
+            && !self.writer.was_done(context)
         {
-            return Err(self.changed_again(context, change, member, stores).await);
+            return Err(self.changed_again(context, change, member).await);
         }
         let context = &context.for_checked_document(Some(revision));
         match document {
             RevertedDocument::Tenant => {
                 let patch = read(without_renames(with_former(json!({}), members), members)?)?;
-                self.check_former_tenant(context, change, &entry.tenant, &patch, stores).await?;
-                Ok(self.put_tenant(context, slug, patch, stores).await?.2)
+                self.check_former_tenant(context, change, &entry.tenant, &patch).await?;
+                Ok(self.put_tenant(context, slug, patch).await?.2)
             }
             RevertedDocument::Client(name) => {
                 let patch = read(with_former(json!({}), members))?;
-                Ok(Box::pin(self.put_client(context, slug, &name, patch, None, stores)).await?.index)
+                Ok(Box::pin(self.put_client(context, slug, &name, patch, None)).await?.index)
             }
             RevertedDocument::Scopes => {
                 let scopes = former_scopes(with_former(present.into_json(), members))?;
-                Ok(self.put_scopes(context, slug, scopes, ScopesMode::Replace, stores).await?.1)
+                Ok(self.put_scopes(context, slug, scopes, ScopesMode::Replace).await?.1)
             }
         }
     }
@@ -107,11 +100,10 @@ impl ControlPlaneService {
         change: &AuditRecord,
         present: &Tenant,
         patch: &TenantInput,
-        stores: &UserStores,
     ) -> Result<()> {
         let former = self.merged_tenant(&self.plane.view(), &present.slug, patch.clone())?;
         if tenant_admin_rules::check_secrets_stay(present, &former).is_err() {
-            let later = self.later_changes(context, change, stores).await?;
+            let later = self.later_changes(context, change).await?;
             let keeps_secrets = |later: &AuditRecord| {
                 later
                     .difference
@@ -131,12 +123,7 @@ impl ControlPlaneService {
     }
 
     /// The later changes of the same document, the newest first.
-    async fn later_changes(
-        &self,
-        context: &WriteContext,
-        change: &AuditRecord,
-        stores: &UserStores,
-    ) -> Result<Vec<AuditRecord>> {
+    async fn later_changes(&self, context: &WriteContext, change: &AuditRecord) -> Result<Vec<AuditRecord>> {
         let query = ChangeQuery {
             tenant: change.tenant.clone(),
             target: change.target.clone(),
@@ -144,7 +131,7 @@ impl ControlPlaneService {
             first: change.seq.saturating_add(1),
             ..ChangeQuery::default()
         };
-        self.changes(&context.principal.rights, query, LATER, stores).await
+        self.changes(&context.principal.rights, query, LATER).await
     }
 
     /// The refusal, with the latest change of the member if that can be found.
@@ -153,9 +140,8 @@ impl ControlPlaneService {
         context: &WriteContext,
         change: &AuditRecord,
         member: &ChangedMember,
-        stores: &UserStores,
     ) -> Error {
-        let later = self.later_changes(context, change, stores).await.unwrap_or_default();
+        let later = self.later_changes(context, change).await.unwrap_or_default();
         let overlaps = |other: &ChangedMember| {
             other.path.starts_with(&member.path) || member.path.starts_with(&other.path)
         };

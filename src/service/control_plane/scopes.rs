@@ -31,13 +31,12 @@ impl ControlPlaneService {
         slug: &Slug,
         scopes: Vec<Scope>,
         mode: ScopesMode,
-        stores: &UserStores,
     ) -> Result<(Arc<ScopeCatalogue>, u64)> {
         context.principal.rights.check_tenant(slug)?;
-        self.check_unused(slug, &scopes, mode, stores).await?;
+        self.check_unused(slug, &scopes, mode).await?;
         for _ in 0..ATTEMPTS {
             let command = Command::PutScopes { slug: slug.clone(), scopes: scopes.clone(), mode };
-            match self.write(context, command).await {
+            match self.writer.write(context, command).await {
                 Ok(written) => {
                     return match written.outcome {
                         Outcome::Scopes { scopes } => Ok((scopes, written.index)),
@@ -47,10 +46,10 @@ impl ControlPlaneService {
                 Err(ProposeError::Rejected(refusal @ Reject::ScopeInUse { .. })) => {
                     self.release_usual_scopes(context, slug, &scopes, refusal).await?;
                 }
-                Err(error) => return Err(self.refused(error)),
+                Err(error) => return Err(self.writer.refused(error)),
             }
         }
-        Err(Error::busy(self.defaults.retry_after))
+        Err(self.writer.busy())
     }
 
     /// Takes the scopes that are not among `staying` out of the clients that have just the usual scopes.
@@ -89,22 +88,16 @@ impl ControlPlaneService {
 
     /// Changes a client, unless somebody else did. The next attempt to remove the scope looks at it again.
     async fn change_client(&self, origin: WriteOrigin, command: Command) -> Result<()> {
-        match self.propose(&origin, command).await {
+        match self.writer.propose(&origin, command).await {
             Ok(_) | Err(ProposeError::Rejected(Reject::PreconditionFailed { .. })) => Ok(()),
-            Err(error) => Err(self.refused(error)),
+            Err(error) => Err(self.writer.refused(error)),
         }
     }
 
     /// A scope that is part of a consent is not removed. A consent that is given between this check and the commit has
     /// no effect, because tokens only get scopes of the scope catalogue. The state machine refuses an unknown tenant or
     /// scope.
-    pub(super) async fn check_unused(
-        &self,
-        slug: &Slug,
-        scopes: &[Scope],
-        mode: ScopesMode,
-        stores: &UserStores,
-    ) -> Result<()> {
+    pub(super) async fn check_unused(&self, slug: &Slug, scopes: &[Scope], mode: ScopesMode) -> Result<()> {
         let view = self.plane.view();
         let Some(entry) = view.tenant(slug) else { return Ok(()) };
         let stays =
@@ -114,7 +107,7 @@ impl ControlPlaneService {
         if removed.is_empty() {
             return Ok(());
         }
-        match consented_scope(stores, &entry.tenant, &removed).await? {
+        match consented_scope(&self.stores, &entry.tenant, &removed).await? {
             None => Ok(()),
             Some(scope) => Err(Error::new(Code::ScopeInUse)
                 .detail(format!("users let clients have the scope {scope}; revoke those consents first"))),

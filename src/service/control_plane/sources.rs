@@ -8,7 +8,6 @@ use hellojohn_control::documents::{SourceField, Tenant};
 use serde_json::json;
 
 use super::ControlPlaneService;
-use crate::user_store::UserStores;
 use crate::{Code, Error, Result, WriteCondition, WriteContext};
 
 impl ControlPlaneService {
@@ -20,16 +19,16 @@ impl ControlPlaneService {
         &self,
         context: &WriteContext,
         slug: &Slug,
-        (field, name): (SourceField, &str),
+        field: SourceField,
+        name: &str,
         input: TenantInput,
-        stores: &UserStores,
     ) -> Result<(Arc<Tenant>, bool, u64)> {
         let tenant = Arc::clone(&context.principal.rights.tenant(&self.plane.view(), slug)?.tenant);
         let (is_new, mut context) = (field.show(&tenant.settings, name).is_none(), context.clone());
         if is_new && context.precondition == WriteCondition::Absent {
             context.precondition = WriteCondition::Revision(tenant.revision);
         }
-        let (tenant, _, index) = Box::pin(self.put_tenant(&context, slug, input, stores)).await?;
+        let (tenant, _, index) = Box::pin(self.put_tenant(&context, slug, input)).await?;
         Ok((tenant, is_new, index))
     }
 
@@ -41,16 +40,16 @@ impl ControlPlaneService {
         &self,
         context: &WriteContext,
         slug: &Slug,
-        (field, name): (SourceField, &str),
-        stores: &UserStores,
+        field: SourceField,
+        name: &str,
     ) -> Result<u64> {
         let tenant = Arc::clone(&context.principal.rights.tenant(&self.plane.view(), slug)?.tenant);
-        if field.show(&tenant.settings, name).is_none() && !self.was_done(context) {
+        if field.show(&tenant.settings, name).is_none() && !self.writer.was_done(context) {
             return Err(Code::SourceNotFound.into());
         }
         let patch = json!({"settings": {field.as_str(): {name: null}}});
         let input: TenantInput = serde_json::from_value(patch).map_err(Error::internal)?;
-        let (.., index) = Box::pin(self.put_tenant(context, slug, input, stores)).await?;
+        let (.., index) = Box::pin(self.put_tenant(context, slug, input)).await?;
         Ok(index)
     }
 }

@@ -11,17 +11,12 @@ use super::checks::login_settings::check_passkey_domain;
 use super::checks::saml_settings::{generate_keys, metadata_bytes};
 use super::checks::tenant_admin_rules;
 use super::checks::tenant_rules::{TenantRules, check_dsn_is_known_to_all};
-use super::groups::empty_deleted_groups;
 use super::keys::check_known_to_all;
-use super::new_documents::complete_tenant;
+use super::new_documents::{complete_tenant, defaults_of_new_tenants};
 use super::{CHECKED_ATTEMPTS, ControlPlaneService, unexpected};
 use crate::error::refusals;
 use crate::request::long_work::parse_message;
-use crate::upkeep::closed_sessions::touches_login_methods;
-use crate::upkeep::token_revocation::{
-    DeletedDocument, TokenCleanup, revoke_tenant_tokens, wait_for_revocation,
-};
-use crate::user_store::UserStores;
+use crate::upkeep::{DeletedDocument, TokenCleanup, touches_login_methods, wait_for_revocation};
 use crate::{AdminRights, Code, Error, Result, WriteContext};
 
 /// Most attempts of a write, when the tenant changes while its key is being made.
@@ -38,24 +33,22 @@ impl ControlPlaneService {
         context: &WriteContext,
         slug: &Slug,
         input: TenantInput,
-        stores: &UserStores,
     ) -> Result<(Arc<Tenant>, bool, u64)> {
         context.principal.rights.check_tenant(slug)?;
         let mut input = parse_message(metadata_bytes(&input), || self.completed(slug, input)).await?;
         let current = self.plane.view().tenant(slug).map(|entry| Arc::clone(&entry.tenant));
         let has_settings = !input.settings.is_keep();
         if has_settings {
-            Box::pin(check_passkey_domain(&input, current.as_deref(), stores)).await?;
+            Box::pin(check_passkey_domain(&input, current.as_deref(), &self.stores)).await?;
             Box::pin(generate_keys(&mut input, slug, current.as_deref(), self.plane.now())).await?;
         }
-        let changes_methods =
-            current.is_some() && self.prepare_tenant_write(context, slug, &input, stores).await?;
+        let changes_methods = current.is_some() && self.prepare_tenant_write(context, slug, &input).await?;
         let (tenant, created, index) = match context.principal.rights {
             AdminRights::Installation => Box::pin(self.write_tenant(context, slug, input)).await?,
             _ => Box::pin(self.write_own_tenant(context, slug, input)).await?,
         };
         let before = current.as_deref().filter(|_| has_settings);
-        self.finish_tenant_write(context, before, &tenant, changes_methods, stores).await;
+        self.finish_tenant_write(context, before, &tenant, changes_methods).await;
         Ok((tenant, created, index))
     }
 
@@ -65,17 +58,15 @@ impl ControlPlaneService {
         context: &WriteContext,
         slug: &Slug,
         input: &TenantInput,
-        stores: &UserStores,
     ) -> Result<bool> {
-        Box::pin(self.check_author_stays_in(context, slug, input, stores)).await?;
-        let changes_methods = touches_login_methods(input) && !self.was_done(context);
+        Box::pin(self.check_author_stays_in(context, slug, input)).await?;
+        let changes_methods = touches_login_methods(input) && !self.writer.was_done(context);
         let touches_groups = input.settings.as_set().is_some_and(|settings| !settings.groups.is_keep());
-        if changes_methods || touches_groups && !self.was_done(context) {
-            Box::pin(self.prepare_tenant_opening(&context.principal.rights, slug, input.clone(), stores))
-                .await?;
+        if changes_methods || touches_groups && !self.writer.was_done(context) {
+            Box::pin(self.prepare_tenant_opening(&context.principal.rights, slug, input.clone())).await?;
         }
         if touches_groups {
-            Box::pin(self.prepare_new_groups(slug, input, stores)).await?;
+            Box::pin(self.prepare_new_groups(slug, input)).await?;
         }
         Ok(changes_methods)
     }
@@ -87,18 +78,17 @@ impl ControlPlaneService {
         before: Option<&Tenant>,
         tenant: &Tenant,
         changes_methods: bool,
-        stores: &UserStores,
     ) {
         if tenant.status == TenantStatus::Suspended && !context.was_replayed() {
             // The job repeats it if it fails.
-            wait_for_revocation(Box::pin(revoke_tenant_tokens(stores, tenant, false, self.plane.now())))
+            wait_for_revocation(Box::pin(self.upkeep.revoke_tenant_tokens(tenant, false, self.plane.now())))
                 .await;
         } else if changes_methods || before.is_some_and(|before| self.groups_give_less(before, tenant)) {
-            wait_for_revocation(Box::pin(self.end_closed_sessions(stores, &tenant.slug))).await;
+            wait_for_revocation(Box::pin(self.upkeep.end_closed_sessions(&tenant.slug))).await;
         }
         if let Some(before) = before.filter(|_| !context.was_replayed()) {
-            wait_for_revocation(Box::pin(self.drop_roles_of_removed(stores, before))).await;
-            wait_for_revocation(Box::pin(empty_deleted_groups(stores, before, tenant))).await;
+            wait_for_revocation(Box::pin(self.upkeep.drop_roles_of_removed(before))).await;
+            wait_for_revocation(Box::pin(self.upkeep.empty_deleted_groups(before, tenant))).await;
         }
     }
 
@@ -107,7 +97,6 @@ impl ControlPlaneService {
         rights: &AdminRights,
         slug: &Slug,
         input: TenantInput,
-        stores: &UserStores,
     ) -> Result<()> {
         let view = self.plane.view();
         let before = rights.tenant(&view, slug)?;
@@ -115,7 +104,7 @@ impl ControlPlaneService {
         let Ok(tenant) = self.merged_tenant(&view, slug, input) else { return Ok(()) };
         let mut after = TenantEntry::clone(before);
         after.tenant = Arc::new(tenant);
-        self.prepare_opening(stores, [before, &after], None).await
+        self.upkeep.prepare_opening(before, &after, None).await
     }
 
     /// Checks the resulting document without writing it. Rules that depend on other documents, such as limits, are
@@ -156,7 +145,8 @@ impl ControlPlaneService {
         self.installation(view.global_issuer()).check(slug, &input, current)?;
         let patch = self.sealing.seal_patch(slug, input).map_err(refusals::from_seal_failure)?;
         let base = current.cloned().unwrap_or_else(|| Tenant::new(slug.clone(), self.plane.now()));
-        base.merged(&patch, view.format()).map_err(|errors| self.refused(Reject::Invalid { errors }.into()))
+        base.merged(&patch, view.format())
+            .map_err(|errors| self.writer.refused(Reject::Invalid { errors }.into()))
     }
 
     /// The patch that a tenant's own admin may write, and the revision that it was checked against.
@@ -186,7 +176,7 @@ impl ControlPlaneService {
                 written => return written,
             }
         }
-        Err(Error::busy(self.defaults.retry_after))
+        Err(self.writer.busy())
     }
 
     /// Adds the defaults if the tenant is new.
@@ -196,9 +186,9 @@ impl ControlPlaneService {
         slug: &Slug,
         input: TenantInput,
     ) -> Result<(Arc<Tenant>, bool, u64)> {
-        if self.plane.view().tenant(slug).is_none() && !self.was_done(context) {
+        if self.plane.view().tenant(slug).is_none() && !self.writer.was_done(context) {
             self.wait_until_settled().await;
-            let defaults = self.defaults_of_new_tenants(&self.plane.view());
+            let defaults = defaults_of_new_tenants(&self.plane.view(), self.client_defaults);
             let complete = complete_tenant(input.clone(), defaults);
             let Some(creation) = context.for_new_document() else {
                 return self.propose_tenant(context, slug, complete).await;
@@ -235,7 +225,7 @@ impl ControlPlaneService {
                 patch: Box::new(patch.clone()),
                 new_keys: new_keys.clone(),
             };
-            match self.write(context, command).await {
+            match self.writer.write(context, command).await {
                 Ok(written) => {
                     return match written.outcome {
                         Outcome::Tenant { created, tenant } => Ok((tenant, created, written.index)),
@@ -243,9 +233,9 @@ impl ControlPlaneService {
                     };
                 }
                 Err(ProposeError::Rejected(Reject::KeyNeeded { alg })) => {
-                    new_keys.push(self.mint_key(Some(slug), alg).await?);
+                    new_keys.push(self.keys.mint_key(Some(slug), alg).await?);
                 }
-                Err(error) => return Err(self.refused(error)),
+                Err(error) => return Err(self.writer.refused(error)),
             }
         }
         Err(Error::internal("the tenant's settings kept changing while its keys were being made"))
@@ -257,8 +247,8 @@ impl ControlPlaneService {
     /// `upgrade_pending` while a member runs such a release, and those of [`Self::put_tenant`].
     #[cfg(feature = "next-format")]
     pub async fn rename_tenant(&self, context: &WriteContext, slug: Slug, name: String) -> Result<()> {
-        let written = self.write(context, Command::RenameTenant { slug, name }).await;
-        written.map(drop).map_err(|e| self.refused(e))
+        let written = self.writer.write(context, Command::RenameTenant { slug, name }).await;
+        written.map(drop).map_err(|e| self.writer.refused(e))
     }
 
     /// Removes a tenant with its clients, scopes and keys, then revokes the refresh tokens of its users.
@@ -266,25 +256,23 @@ impl ControlPlaneService {
     /// # Errors
     /// `tenant_not_found`, `validation_failed` for a tenant of administrators, `precondition_failed`, and the
     /// cluster's refusals.
-    pub async fn delete_tenant(
-        &self,
-        context: &WriteContext,
-        slug: &Slug,
-        stores: &UserStores,
-    ) -> Result<DeletedDocument> {
+    pub async fn delete_tenant(&self, context: &WriteContext, slug: &Slug) -> Result<DeletedDocument> {
         context.principal.rights.check_installation()?;
-        if !self.was_done(context) {
+        if !self.writer.was_done(context) {
             self.installation(self.plane.view().global_issuer()).check_deletion(slug)?;
         }
         // The tenant names the database of its users, so keep it.
         let entry = self.tenant_to_delete(context, slug)?;
         let command = Command::DeleteTenant { slug: slug.clone() };
-        let written = self.write(context, command).await.map_err(|e| self.refused(e))?;
+        let written = self.writer.write(context, command).await.map_err(|e| self.writer.refused(e))?;
         match (written.outcome, entry) {
             (Outcome::TenantDeleted, Some(entry)) if !context.was_replayed() => {
-                let cleanup =
-                    wait_for_revocation(revoke_tenant_tokens(stores, &entry.tenant, true, self.plane.now()))
-                        .await;
+                let cleanup = wait_for_revocation(self.upkeep.revoke_tenant_tokens(
+                    &entry.tenant,
+                    true,
+                    self.plane.now(),
+                ))
+                .await;
                 Ok(DeletedDocument { index: written.index, cleanup })
             }
             // The deletion was done before. The job does the rest, and a tenant that has this slug now is another one.
@@ -309,7 +297,7 @@ impl ControlPlaneService {
     }
 
     pub(crate) fn installation<'a>(&'a self, global_issuer: &'a str) -> TenantRules<'a> {
-        TenantRules { admin_tenants: &self.defaults.admin_tenants, global_issuer }
+        TenantRules { admin_tenants: &self.admin_tenants, global_issuer }
     }
 
     /// Makes the keys that the tenant will need and does not have.
@@ -329,7 +317,7 @@ impl ControlPlaneService {
         let mut made = Vec::new();
         for alg in algs.unwrap_or(current) {
             if entry.is_none_or(|entry| entry.keys.active(*alg).is_none()) {
-                made.push(self.mint_key(Some(slug), *alg).await?);
+                made.push(self.keys.mint_key(Some(slug), *alg).await?);
             }
         }
         Ok(made)

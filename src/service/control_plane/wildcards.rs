@@ -24,11 +24,10 @@ impl ControlPlaneService {
         rights: &AdminRights,
         slug: &Slug,
         client_id: &ClientId,
-        stores: &UserStores,
     ) -> Result<UsedUris> {
         let entry = Arc::clone(rights.tenant(&self.plane.view(), slug)?);
         let client = entry.clients.get(client_id).ok_or(Code::ClientNotFound)?;
-        read_used_uris(stores, &entry.tenant, client).await
+        read_used_uris(&self.stores, &entry.tenant, client).await
     }
 
     /// Adds the chosen URIs to the client and removes the wildcards of their kind, in one write.
@@ -41,25 +40,24 @@ impl ControlPlaneService {
         slug: &Slug,
         client_id: &ClientId,
         chosen: ChosenUris,
-        stores: &UserStores,
     ) -> Result<StoredClient> {
         let entry = Arc::clone(context.principal.rights.tenant(&self.plane.view(), slug)?);
-        if self.was_done(context) {
+        if self.writer.was_done(context) {
             // The cluster repeats its first response. No client has this revision, so nothing is written.
             let (repeated, patch) = (context.for_checked_document(Some(0)), ClientPatch::default());
-            return Box::pin(self.put_client(&repeated, slug, client_id, patch, None, stores)).await;
+            return Box::pin(self.put_client(&repeated, slug, client_id, patch, None)).await;
         }
         let client = entry.clients.get(client_id).ok_or(Code::ClientNotFound)?;
         if !client.has_wildcards() {
             let why = "the client has no wildcard; change its redirect_uris directly";
             return Err(Error::invalid_field("exceptions", "no_wildcard", why));
         }
-        let used = Box::pin(read_used_uris(stores, &entry.tenant, client)).await?;
+        let used = Box::pin(read_used_uris(&self.stores, &entry.tenant, client)).await?;
         let (logins, logouts) = choose_uris(&used, chosen)?;
         let patch = client.replace_wildcards(&logins, &logouts);
         let checked = context.for_checked_document(Some(client.revision));
-        let put = Box::pin(self.put_client(&checked, slug, client_id, patch, None, stores)).await?;
-        stores.forget_used_uris(&entry.tenant, client).await;
+        let put = Box::pin(self.put_client(&checked, slug, client_id, patch, None)).await?;
+        self.stores.forget_used_uris(&entry.tenant, client).await;
         Ok(put)
     }
 }

@@ -8,21 +8,20 @@ use hellojohn_control::{Command, Slug, View};
 use hellojohn_store::ownership::DatabaseKind;
 use hellojohn_store::{Database, Outage, StoreError};
 
-use crate::control_plane::ControlPlaneService;
+use super::DatabaseService;
 use crate::error::refusals;
-use crate::upkeep::sweep::own_databases;
 use crate::user_store::visits::run_on_each;
-use crate::user_store::{UserStores, failed, missing};
+use crate::user_store::{failed, missing};
 use crate::{Error, Result, WriteContext};
 
-impl ControlPlaneService {
+impl DatabaseService {
     /// The global database, and then the tenants' own. It asks none of them.
-    pub fn known_databases(&self, view: &View, stores: &UserStores) -> Vec<KnownDatabase> {
+    pub fn known_databases(&self, view: &View) -> Vec<KnownDatabase> {
         let known = view.database_identities();
         let global =
-            stores.pools().global().map(|_| KnownDatabase { tenant_id: None, identity: known.global });
-        let own = own_databases(self).into_iter().map(|entry| {
-            let (slug, dsn) = (&entry.tenant.slug, stores.own_dsn(&entry.tenant).ok().flatten());
+            self.stores.pools().global().map(|_| KnownDatabase { tenant_id: None, identity: known.global });
+        let own = self.stores.entries_with_own_database().into_iter().map(|entry| {
+            let (slug, dsn) = (&entry.tenant.slug, self.stores.own_dsn(&entry.tenant).ok().flatten());
             let identity = dsn.and_then(|dsn| known.expected(Some(slug), dsn.address()));
             KnownDatabase { tenant_id: Some(slug.clone()), identity }
         });
@@ -37,19 +36,19 @@ impl ControlPlaneService {
         &self,
         context: &WriteContext,
         DatabaseChoice { tenant_id: tenant, force }: DatabaseChoice,
-        stores: &UserStores,
     ) -> Result<(KnownDatabase, u64)> {
         context.principal.rights.check_installation()?;
         let (kind, dsn) = match &tenant {
-            Some(slug) => {
-                (DatabaseKind::OfTenant, stores.own_dsn(&self.tenant(slug)?.tenant)?.ok_or_else(missing)?)
-            }
-            None => (DatabaseKind::Global, stores.global_database()?.dsn().clone()),
+            Some(slug) => (
+                DatabaseKind::OfTenant,
+                self.stores.own_dsn(&self.stores.tenant(slug)?.tenant)?.ok_or_else(missing)?,
+            ),
+            None => (DatabaseKind::Global, self.stores.global_database()?.dsn().clone()),
         };
         // The database must not change hands for a command that is then refused.
         let trial = Command::AcceptDatabase { tenant: tenant.clone(), found: None };
         self.plane.view().rehearse(trial, self.plane.now()).map_err(refusals::from_reject)?;
-        let database = stores.pools().unused(kind, &dsn);
+        let database = self.stores.pools().unused(kind, &dsn);
         database.take_ownership(force).await.map_err(|error| match error.reason() {
             Some(Outage::OwnerStillWrites) => Error::invalid_field(
                 "force",
@@ -60,28 +59,29 @@ impl ControlPlaneService {
             _ => failed(&error),
         })?;
         let found = self.identify(&database).await.map_err(|error| failed(&error))?;
-        let written = self.write(context, Command::AcceptDatabase { tenant: tenant.clone(), found }).await;
-        let index = written.map_err(|error| self.refused(error))?.index;
+        let written =
+            self.writer.write(context, Command::AcceptDatabase { tenant: tenant.clone(), found }).await;
+        let index = written.map_err(|error| self.writer.refused(error))?.index;
         Ok((KnownDatabase { tenant_id: tenant, identity: found.map(|found| found.id) }, index))
     }
 
     /// The leader's job for the global database.
-    pub async fn record_global_identity(&self, stores: &UserStores) -> Result<()> {
-        match stores.pools().global().filter(|_| self.records_databases()) {
+    pub async fn record_global_identity(&self) -> Result<()> {
+        match self.stores.pools().global().filter(|_| self.records_databases()) {
             Some(global) => self.record_identity(None, global).await,
             None => Ok(()),
         }
     }
 
     /// The leader's job for the tenants' own databases.
-    pub async fn record_own_identities(&self, stores: &UserStores) -> Result<()> {
+    pub async fn record_own_identities(&self) -> Result<()> {
         if !self.records_databases() {
             return Ok(());
         }
-        let mut unknown = self.known_databases(&self.plane.view(), stores);
+        let mut unknown = self.known_databases(&self.plane.view());
         unknown.retain(|database| database.identity.is_none());
         run_on_each(unknown, |KnownDatabase { tenant_id, .. }| async move {
-            match tenant_id.as_ref().map(|slug| stores.own_database(slug)).transpose()?.flatten() {
+            match tenant_id.as_ref().map(|slug| self.stores.own_database(slug)).transpose()?.flatten() {
                 Some(database) => self.record_identity(tenant_id, &database).await,
                 None => Ok(()),
             }
@@ -90,15 +90,16 @@ impl ControlPlaneService {
     }
 
     /// The leader's job that adds restores of databases to the list of changes.
-    pub async fn record_restores(&self, stores: &UserStores) -> Result<()> {
-        let Some(global) = stores.pools().global().filter(|_| self.records_databases()) else {
+    pub async fn record_restores(&self) -> Result<()> {
+        let Some(global) = self.stores.pools().global().filter(|_| self.records_databases()) else {
             return Ok(());
         };
         for (tenant, made_at) in global.pending_restores().await? {
             let command = Command::RecordRestore { tenant: tenant.clone(), made_at };
-            self.propose(&WriteOrigin::system("restore"), command)
+            self.writer
+                .propose(&WriteOrigin::system("restore"), command)
                 .await
-                .map_err(|error| self.refused(error))?;
+                .map_err(|error| self.writer.refused(error))?;
             global.forget_restore(tenant.as_ref(), made_at).await?;
         }
         Ok(())
@@ -109,9 +110,10 @@ impl ControlPlaneService {
             && let Some(found) = self.identify(database).await?
         {
             let command = Command::RecordDatabase { tenant, found };
-            self.propose(&WriteOrigin::system("identity"), command)
+            self.writer
+                .propose(&WriteOrigin::system("identity"), command)
                 .await
-                .map_err(|error| self.refused(error))?;
+                .map_err(|error| self.writer.refused(error))?;
         }
         Ok(())
     }

@@ -5,9 +5,8 @@ use std::sync::PoisonError;
 use hellojohn_control::Timestamp;
 use serde::Serialize;
 
+use super::DatabaseService;
 use crate::Result;
-use crate::control_plane::ControlPlaneService;
-use crate::user_store::UserStores;
 
 /// What the global database said when it was last asked.
 #[derive(Debug, Clone, Copy, Serialize)]
@@ -16,7 +15,7 @@ pub struct LastBackup {
     pub made_at: Option<Timestamp>,
 }
 
-impl ControlPlaneService {
+impl DatabaseService {
     /// `None` until a global database has answered.
     pub fn last_backup(&self) -> Option<LastBackup> {
         *self.last_backup.lock().unwrap_or_else(PoisonError::into_inner)
@@ -26,8 +25,8 @@ impl ControlPlaneService {
     ///
     /// # Errors
     /// `storage_unavailable`.
-    pub async fn look_up_last_backup(&self, stores: &UserStores) -> Result<()> {
-        let Some(global) = stores.pools().global() else { return Ok(()) };
+    pub async fn look_up_last_backup(&self) -> Result<()> {
+        let Some(global) = self.stores.pools().global() else { return Ok(()) };
         let made_at = global.last_backup().await?;
         *self.last_backup.lock().unwrap_or_else(PoisonError::into_inner) = Some(LastBackup { made_at });
         let seconds = made_at.map_or(0, Timestamp::secs);

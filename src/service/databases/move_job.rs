@@ -15,9 +15,8 @@ use hellojohn_store::maintenance::{TenantCopy, TenantFence};
 use hellojohn_store::{Database, MigrationError, StoreError, TenantGeneration};
 use tokio::time::{sleep, timeout};
 
+use super::DatabaseService;
 use super::moves::other_database;
-use crate::control_plane::ControlPlaneService;
-use crate::user_store::UserStores;
 use crate::{Code, Result};
 
 /// Tries of the copy by one leader.
@@ -43,7 +42,7 @@ enum CopyFailure {
 }
 
 struct MoveRun<'a> {
-    control_plane: &'a ControlPlaneService,
+    service: &'a DatabaseService,
     slug: &'a Slug,
     generation: TenantGeneration,
     known: TenantMove,
@@ -54,33 +53,35 @@ struct MoveRun<'a> {
     total_rows: AtomicU64,
 }
 
-impl ControlPlaneService {
+impl DatabaseService {
     /// Does nothing on a follower.
     ///
     /// # Errors
     /// The first error, after all moves were tried. The next run goes on.
-    pub async fn run_moves(&self, stores: &UserStores) -> Result<()> {
+    pub async fn run_moves(&self) -> Result<()> {
         let (view, mut outcome) = (self.plane.view(), Ok(()));
         let mut moves: Vec<_> = view.moves().iter().filter(|(_, known)| known.is_running()).collect();
         // A tenant that is to be opened must not wait for the copy of another.
         moves.sort_by_key(|(_, known)| known.phase == MovePhase::Copying);
         for (slug, _) in moves {
-            outcome = outcome.and(Box::pin(self.run_move(slug, stores)).await);
+            outcome = outcome.and(Box::pin(self.run_move(slug)).await);
         }
         outcome
     }
 
-    async fn run_move(&self, slug: &Slug, stores: &UserStores) -> Result<()> {
+    async fn run_move(&self, slug: &Slug) -> Result<()> {
         let mut tried = 0;
         while let Some(view) = self.plane.leading_view(SPREAD).await
             && let (Some(known), Some(entry)) = (view.moves().get(slug), view.tenant(slug))
         {
-            let (home, other) =
-                (stores.database(&entry.tenant)?, other_database(stores, slug, known.other.as_ref()));
+            let (home, other) = (
+                self.stores.database(&entry.tenant)?,
+                other_database(&self.stores, slug, known.other.as_ref()),
+            );
             let run = MoveRun {
-                control_plane: self,
+                service: self,
                 slug,
-                generation: stores.generation(&entry.tenant),
+                generation: self.stores.generation(&entry.tenant),
                 known: known.clone(),
                 home,
                 other,
@@ -158,7 +159,7 @@ impl MoveRun<'_> {
             self.fence(&self.home).await?.close().await?;
             copy.catch_up().await?;
             if leaves_own {
-                let admins = &self.control_plane.defaults.admin_tenants;
+                let admins = &self.service.admin_tenants;
                 copy.copy_pending_audit(&[admins, std::slice::from_ref(self.slug)].concat()).await?;
             }
             copy.commit().await
@@ -175,7 +176,7 @@ impl MoveRun<'_> {
             let reported =
                 self.step(MoveStep::Progress { attempt: self.known.attempt, rows, total_rows }).await;
             if reported.is_err_and(|error| error.code() == Code::PreconditionFailed)
-                || self.control_plane.plane.node().check_writable().is_err()
+                || self.service.plane.node().check_writable().is_err()
             {
                 return;
             }
@@ -185,7 +186,7 @@ impl MoveRun<'_> {
     async fn finish(self, revision: u64, is_own: bool) -> Result<()> {
         // Comes first, because a later move deletes a copy that still has its mark.
         self.fence(&self.home).await?.open().await?;
-        self.control_plane.record_identity(is_own.then(|| self.slug.clone()), &self.home).await?;
+        self.service.record_identity(is_own.then(|| self.slug.clone()), &self.home).await?;
         let mut source = match self.other {
             Ok(ref source) => self.fence(source).await?,
             Err(error) => return Err(error),
@@ -227,7 +228,7 @@ impl MoveRun<'_> {
 
     async fn step(&self, step: MoveStep) -> Result<Outcome> {
         let command = Command::MoveTenant { slug: self.slug.clone(), step };
-        let written = self.control_plane.propose(&WriteOrigin::system("move"), command).await;
-        Ok(written.map_err(|error| self.control_plane.refused(error))?.outcome)
+        let written = self.service.writer.propose(&WriteOrigin::system("move"), command).await;
+        Ok(written.map_err(|error| self.service.writer.refused(error))?.outcome)
     }
 }

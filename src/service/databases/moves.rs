@@ -9,16 +9,16 @@ use hellojohn_crypto::secret::SecretString;
 use hellojohn_store::ownership::DatabaseKind;
 use hellojohn_store::{Database, Outage};
 
-use crate::control_plane::ControlPlaneService;
+use super::DatabaseService;
 use crate::error::refusals;
 use crate::user_store::{UserStores, failed};
 use crate::{Code, Error, Result, WriteContext};
 
-impl ControlPlaneService {
+impl DatabaseService {
     /// # Errors
     /// `tenant_not_found`.
     pub fn move_status(&self, slug: &Slug) -> Result<MoveStatus> {
-        self.tenant(slug)?;
+        self.stores.tenant(slug)?;
         Ok(match self.plane.view().moves().get(slug).cloned() {
             Some(TenantMove { phase, reason, rows, total_rows, .. }) => {
                 MoveStatus { phase: Some(phase), reason, rows, total_rows }
@@ -37,23 +37,26 @@ impl ControlPlaneService {
         context: &WriteContext,
         slug: &Slug,
         dsn: Option<SecretString>,
-        stores: &UserStores,
     ) -> Result<u64> {
         context.principal.rights.check_installation()?;
         let view = self.plane.view();
         let entry = view.tenant(slug).ok_or(Code::TenantNotFound)?;
         let user_store = dsn.map_or(Patch::Clear, |dsn| Patch::Set(UserStorePatch { dsn: Patch::Set(dsn) }));
         let settings = Patch::Set(SettingsPatch { user_store, ..SettingsPatch::default() });
-        let after = self.merged_tenant(&view, slug, TenantInput { settings, ..TenantInput::default() })?;
+        let after = self.control_plane.merged_tenant(
+            &view,
+            slug,
+            TenantInput { settings, ..TenantInput::default() },
+        )?;
         let destination = match view.moves().get(slug).filter(|known| known.phase == MovePhase::Copying) {
-            Some(known) => known.other.as_ref().map(|dsn| stores.open_dsn(slug, dsn)).transpose()?,
-            None => stores.own_dsn(&entry.tenant)?,
+            Some(known) => known.other.as_ref().map(|dsn| self.stores.open_dsn(slug, dsn)).transpose()?,
+            None => self.stores.own_dsn(&entry.tenant)?,
         };
-        if destination == stores.own_dsn(&after)? {
+        if destination == self.stores.own_dsn(&after)? {
             return Ok(view.applied_index());
         }
         let target = after.settings.user_store.and_then(|store| store.dsn);
-        let database = other_database(stores, slug, target.as_ref())?;
+        let database = other_database(&self.stores, slug, target.as_ref())?;
         let command = Command::MoveTenant { slug: slug.clone(), step: MoveStep::Begin { target } };
         view.rehearse(command.clone(), self.plane.now()).map_err(refusals::from_reject)?;
         // The reseal visits one database after the other, and could miss the rows.
@@ -63,7 +66,7 @@ impl ControlPlaneService {
             );
         }
         // The move would open a tenant that a restore has closed.
-        let is_open = stores.database(&entry.tenant)?.check_open(slug, entry.tenant.revision).await;
+        let is_open = self.stores.database(&entry.tenant)?.check_open(slug, entry.tenant.revision).await;
         is_open.map_err(|error| match error.reason() {
             Some(Outage::TenantClosed) => Error::precondition_failed(None).detail(
                 "the tenant is closed in its database; let `hellojohn restore --tenant` finish first",
@@ -76,7 +79,7 @@ impl ControlPlaneService {
                 or set settings.userStore.dsn to use those users";
             return Err(Error::invalid_field("dsn", "has_users", why));
         }
-        Ok(self.write(context, command).await.map_err(|error| self.refused(error))?.index)
+        Ok(self.writer.write(context, command).await.map_err(|error| self.writer.refused(error))?.index)
     }
 
     /// Gives the move up, and opens the tenant. With `force` it skips a clean-up that a dead database holds up.
@@ -94,12 +97,12 @@ impl ControlPlaneService {
                 return Err(Error::precondition_failed(None).detail(detail));
             }
             None | Some((MovePhase::Failed, _)) if !force => {
-                return self.tenant(slug).map(|_| self.plane.view().applied_index());
+                return self.stores.tenant(slug).map(|_| self.plane.view().applied_index());
             }
             _ => MoveStep::Cancel { reason: "it was cancelled".to_owned() },
         };
-        let written = self.write(context, Command::MoveTenant { slug: slug.clone(), step }).await;
-        Ok(written.map_err(|error| self.refused(error))?.index)
+        let written = self.writer.write(context, Command::MoveTenant { slug: slug.clone(), step }).await;
+        Ok(written.map_err(|error| self.writer.refused(error))?.index)
     }
 }
 

@@ -9,16 +9,16 @@ use hellojohn_control::{Command, Outcome, Slug};
 use hellojohn_domain::control_plane::change_id::ChangeId;
 use hellojohn_store::pg::audit::control_plane::ChangeQuery;
 
+use super::DatabaseService;
 use super::replaced_secrets::LaterChanges;
-use crate::control_plane::{ControlPlaneService, unexpected};
+use crate::control_plane::unexpected;
 use crate::error::refusals;
-use crate::user_store::UserStores;
 use crate::{AdminRights, Code, Error, Result, WriteContext};
 
 /// Changes that are read at once.
 const PAGE: usize = 200;
 
-impl ControlPlaneService {
+impl DatabaseService {
     /// Also returns the log index.
     ///
     /// # Errors
@@ -29,7 +29,6 @@ impl ControlPlaneService {
         context: &WriteContext,
         slug: &Slug,
         mut request: TenantRestore,
-        stores: &UserStores,
     ) -> Result<(RestoredTenant, u64)> {
         context.principal.rights.check_installation()?;
         self.check_restorable(slug, &request)?;
@@ -47,11 +46,11 @@ impl ControlPlaneService {
             }
         }
         let same = present.filter(|entry| entry.tenant.created_at == request.image.tenant.created_at);
-        let records = self.changes_after(slug, request.last_change, stores).await?;
+        let records = self.changes_after(slug, request.last_change).await?;
         let later = LaterChanges { present: same, records: &records, sealing: &self.sealing };
         let mut notes = later.keep_replaced(&mut request.image)?;
         let is_forgotten =
-            self.defaults.event_retention.is_some_and(|kept| request.made_at.plus(kept) < self.plane.now());
+            self.event_retention.is_some_and(|kept| request.made_at.plus(kept) < self.plane.now());
         if same.is_none() && (is_forgotten || !records.iter().any(|record| record.action == "tenant.delete"))
         {
             notes.push("the list of changes does not reach back to the backup; rotate the keys and secrets that you replaced since".to_owned());
@@ -64,7 +63,8 @@ impl ControlPlaneService {
             let revision = after.tenant(slug).ok_or(Code::TenantNotFound)?.tenant.revision;
             return Ok((RestoredTenant { revision, notes }, view.applied_index()));
         }
-        let written = self.write(context, command).await.map_err(|error| self.refused(error))?;
+        let written =
+            self.writer.write(context, command).await.map_err(|error| self.writer.refused(error))?;
         match written.outcome {
             Outcome::Tenant { tenant, .. } => {
                 Ok((RestoredTenant { revision: tenant.revision, notes }, written.index))
@@ -83,7 +83,7 @@ impl ControlPlaneService {
                 "must be the slug of the path",
             ));
         }
-        self.installation(self.plane.view().global_issuer()).check_restored(tenant)?;
+        self.control_plane.installation(self.plane.view().global_issuer()).check_restored(tenant)?;
         let held = [self.sealing.primary_ids().to_vec(), self.sealing.secondary_ids()].concat();
         let sealed = settings.secrets().chain(keys.iter().map(|key| &key.private_key));
         let mut needed = sealed.map(|value| value.key_id().to_owned()).chain(request.key_ids.iter().cloned());
@@ -96,7 +96,7 @@ impl ControlPlaneService {
         }
     }
 
-    async fn changes_after(&self, slug: &Slug, last: u64, stores: &UserStores) -> Result<Vec<AuditRecord>> {
+    async fn changes_after(&self, slug: &Slug, last: u64) -> Result<Vec<AuditRecord>> {
         let mut query = ChangeQuery {
             tenant: Some(slug.clone()),
             first: last.saturating_add(1),
@@ -104,7 +104,7 @@ impl ControlPlaneService {
         };
         let mut records = Vec::new();
         loop {
-            let page = self.changes(&AdminRights::Installation, query.clone(), PAGE, stores).await?;
+            let page = self.control_plane.changes(&AdminRights::Installation, query.clone(), PAGE).await?;
             let Some(oldest) = page.last() else { return Ok(records) };
             query.before = Some(ChangeId::of(oldest));
             records.extend(page);

@@ -1,7 +1,22 @@
-//! Events: facts about a tenant that other programs follow.
+//! Events: facts about a tenant that other programs follow, by a cursor, a WebSocket or a webhook.
 //!
-//! A transaction writes its events as pending rows, and takes no lock for that. The job in `numbering` gives the committed
-//! ones their order. `reading` follows that order with a cursor.
+//! ```text
+//!  a change ─► pending_events ─► events ─────────► cursors and WebSockets, at every node
+//!            (same transaction)  └► webhook_outbox ─► webhooks
+//! ```
+//!
+//! 1. Triggers write the events of accounts, roles, factors and ended sessions. `writing` adds those of logins and of the
+//!    control plane. They take no common lock.
+//! 2. The job `events` (`numbering`) runs on every node. It locks the tenant's row in `event_streams`, numbers the committed events
+//!    and queues their webhook messages. It also counts failed logins there, so an attack is reported once.
+//! 3. The same job wakes the readers of its node. `reading` follows the order with a cursor. No event logs a page out by itself.
+//!    It makes the page's listener ask for the access decision again.
+//!
+//! Audit rows for log collectors take a similar path through `pending_audit`. The outbox stores them as JSON Lines.
+//! `src/domain/events/collector/` turns a batch into a request, and judges the response. A refused batch is split. Each part
+//! takes the place of its first line in the outbox, so the order stays.
+//!
+//! May use `user_store`, `audit`, `tokens` and `delivery`. Must never change an account or a session.
 
 mod fan_out;
 mod hub;

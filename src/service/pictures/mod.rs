@@ -2,6 +2,8 @@
 //!
 //! Anybody with its URL can fetch a picture, as the claim `picture` requires. So its id is random: a hash would let
 //! strangers test whether a tenant has a certain photo.
+//!
+//! May use `user_store` and `audit`. Must never store an upload without encoding it anew.
 
 mod bucket;
 mod logo;
@@ -84,7 +86,7 @@ impl PictureService {
         self.0.config.pictures.store != PictureStore::Off
     }
 
-    pub(crate) fn bucket(&self) -> Option<&S3Bucket> {
+    fn bucket(&self) -> Option<&S3Bucket> {
         self.0.bucket.as_ref()
     }
 

@@ -13,4 +13,5 @@ pub(crate) mod login_target;
 pub(crate) mod long_work;
 pub mod presenter;
 pub mod principal;
+pub mod waiting_reads;
 pub mod write_context;

@@ -6,9 +6,8 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use hellojohn_control::{Slug, TenantEntry};
 use uuid::Uuid;
 
+use super::UpkeepService;
 use crate::Result;
-use crate::control_plane::ControlPlaneService;
-use crate::user_store::UserStores;
 use crate::user_store::visits::run_on_each;
 
 /// The revision of a tenant, and those of its clients that limit their users.
@@ -16,7 +15,7 @@ type AccessRevisions = (u64, Vec<(Uuid, u64)>);
 
 /// What this node has finished. A new leader goes through each tenant once more.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct CleanedTenants(Arc<Mutex<BTreeMap<Slug, AccessRevisions>>>);
+pub(super) struct CleanedTenants(Arc<Mutex<BTreeMap<Slug, AccessRevisions>>>);
 
 impl CleanedTenants {
     fn lock(&self) -> MutexGuard<'_, BTreeMap<Slug, AccessRevisions>> {
@@ -31,12 +30,12 @@ fn access_revisions(entry: &TenantEntry) -> Option<AccessRevisions> {
     (!clients.is_empty()).then_some((entry.tenant.revision, clients))
 }
 
-impl ControlPlaneService {
+impl UpkeepService {
     /// Revokes the tokens that their client does not allow, in the tenants that have changed. The leader's job.
     ///
     /// # Errors
     /// The first error, after every tenant was tried. The next run repeats that tenant.
-    pub async fn revoke_lost_access(&self, stores: &UserStores) -> Result<()> {
+    pub async fn revoke_lost_access(&self) -> Result<()> {
         let view = self.plane.view();
         self.cleaned.lock().retain(|slug, _| view.tenant(slug).is_some());
         let changed: Vec<_> = view
@@ -46,7 +45,7 @@ impl ControlPlaneService {
             .filter(|(slug, revisions)| self.cleaned.lock().get(slug) != Some(revisions))
             .collect();
         run_on_each(changed, |(slug, revisions)| async move {
-            self.end_closed_sessions(stores, &slug).await?;
+            self.end_closed_sessions(&slug).await?;
             self.cleaned.lock().insert(slug, revisions);
             Ok(())
         })

@@ -15,9 +15,8 @@ use hellojohn_store::pg::sessions::live_clients::LiveSessions;
 use hellojohn_store::pg::sessions::live_logins::{AccountWithLinks, SessionOrigin};
 use uuid::Uuid;
 
+use super::UpkeepService;
 use crate::access::{AccountFacts, check_tenant, has_sso_only_provider, without_access};
-use crate::control_plane::ControlPlaneService;
-use crate::user_store::UserStores;
 use crate::{Error, Result};
 
 /// Whether a patch has a field that decides about login methods.
@@ -55,18 +54,18 @@ fn groups_allow_more(before: &TenantEntry, after: &TenantEntry) -> bool {
     rules.flat_map(|access| &access.allow).any(|name| added.contains(name.as_str()))
 }
 
-impl ControlPlaneService {
+impl UpkeepService {
     /// Prepares a write that turns `before` into `after`: of the tenant, or of the one `client`.
     ///
     /// # Errors
     /// `storage_unavailable`, `tenant_db_error`, if the write opens anything.
     pub(crate) async fn prepare_opening(
         &self,
-        stores: &UserStores,
-        [before, after]: [&TenantEntry; 2],
+        before: &TenantEntry,
+        after: &TenantEntry,
         client: Option<&ClientId>,
     ) -> Result<()> {
-        if stores.has_no_database(&before.tenant) {
+        if self.stores.has_no_database(&before.tenant) {
             return Ok(());
         }
         let (old, new) = (
@@ -79,24 +78,24 @@ impl ControlPlaneService {
         let activates = !is_active(before, old) && is_active(after, new);
         let widens =
             old.zip(new).map_or_else(|| groups_allow_more(before, after), |(old, new)| allows_more(old, new));
-        if !activates && !widens && !self.opens_method([before, after], client) {
+        if !activates && !widens && !self.opens_method(before, after, client) {
             return Ok(());
         }
         let ended = async {
             if activates {
-                let mut work = stores.begin(&before.tenant).await?;
+                let mut work = self.stores.begin(&before.tenant).await?;
                 work.client_revocations().record(old.map(|client| client.id), self.plane.now()).await?;
                 work.commit().await?;
             }
-            self.end_closed_sessions(stores, &before.tenant.slug).await?;
-            self.drop_closed_logins(stores, before).await
+            self.end_closed_sessions(&before.tenant.slug).await?;
+            self.drop_closed_logins(before).await
         };
         ended.await.map_err(|error: Error| {
             error.detail("the user database must answer before a tenant, client or login method is switched on or allows more users, so that its old sessions stay ended")
         })
     }
 
-    fn opens_method(&self, [before, after]: [&TenantEntry; 2], only: Option<&ClientId>) -> bool {
+    fn opens_method(&self, before: &TenantEntry, after: &TenantEntry, only: Option<&ClientId>) -> bool {
         let (old, new) = (&before.tenant.settings, &after.tenant.settings);
         // Removing a provider of the tenant can uncover that of the installation.
         let listed =
@@ -147,21 +146,21 @@ impl ControlPlaneService {
 
     /// Ends the tenant's sessions whose login method is closed to them, and the tokens of users whom their client does not allow.
     /// Each page of sessions is a transaction.
-    pub(crate) async fn end_closed_sessions(&self, stores: &UserStores, slug: &Slug) -> Result<()> {
-        let tenant = Arc::clone(&self.tenant(slug)?.tenant);
-        if stores.has_no_database(&tenant) {
+    pub(crate) async fn end_closed_sessions(&self, slug: &Slug) -> Result<()> {
+        let tenant = Arc::clone(&self.stores.tenant(slug)?.tenant);
+        if self.stores.has_no_database(&tenant) {
             return Ok(());
         }
         for kind in [LiveSessions::Families, LiveSessions::Browsers] {
             let mut after = Uuid::nil();
             loop {
-                let mut work = stores.begin(&tenant).await?;
+                let mut work = self.stores.begin(&tenant).await?;
                 let mut page = work.live_logins().page(kind, after).await?;
                 let Some(last) = page.last() else { break };
                 after = last.id;
                 page.retain(|session| !session.is_revoked);
                 // The view is read after the page, so that it knows what was opened for these sessions.
-                let entry = self.tenant(slug)?;
+                let entry = self.stores.tenant(slug)?;
                 let mut closed = self.closed_among(&mut work, &entry, &page).await?;
                 if matches!(kind, LiveSessions::Families) {
                     closed.extend(without_access(&mut work, &entry, &page).await?);
@@ -200,8 +199,8 @@ impl ControlPlaneService {
     }
 
     /// A login that waits for its second factor would otherwise become a session after the opening.
-    async fn drop_closed_logins(&self, stores: &UserStores, entry: &TenantEntry) -> Result<()> {
-        let mut work = stores.begin(&entry.tenant).await?;
+    async fn drop_closed_logins(&self, entry: &TenantEntry) -> Result<()> {
+        let mut work = self.stores.begin(&entry.tenant).await?;
         for (token, login) in work.pending_logins().all().await? {
             if !self.is_open(
                 entry,

@@ -1,10 +1,117 @@
-pub(crate) mod access_cleanup;
-pub(crate) mod audit_copy;
-pub(crate) mod closed_sessions;
+//! Brings the user databases into line with the control plane and with the time.
+//!
+//! A write of a tenant, a client or a group calls this to end sessions, revoke tokens and remove roles. It waits only a few
+//! seconds for that, and a job of the leader finishes the rest. Other jobs delete expired rows (`sweep`), and copy the records of
+//! control-plane writes to the global database (`audit_copy`).
+//!
+//! May use `user_store`, `access`, `organizations` and `events`. Must never change a document of the control plane.
+
+mod access_cleanup;
+mod audit_copy;
+mod closed_sessions;
 mod group_cleanup;
 mod removed_sources;
-pub(crate) mod sweep;
-pub(crate) mod token_revocation;
+mod sweep;
+mod token_revocation;
 
+use std::collections::BTreeMap;
+use std::ops::Deref;
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
+
+use hellojohn_cluster::ControlPlane;
+use hellojohn_control::{Slug, View};
+use hellojohn_domain::runtime::opaque_arc::OpaqueArc;
+use hellojohn_store::Database;
+
+use self::access_cleanup::CleanedTenants;
 pub use self::audit_copy::AuditCopy;
+pub(crate) use self::closed_sessions::touches_login_methods;
+pub(crate) use self::token_revocation::wait_for_revocation;
 pub use self::token_revocation::{DeletedDocument, TokenCleanup};
+use crate::access::AccessPolicy;
+use crate::request::waiting_reads::WaitingReads;
+use crate::user_store::UserStores;
+use crate::user_store::visits::run_on_each;
+use crate::{Error, Result};
+
+/// How long a clean-up waits until this node's view is as new as the rows it has read.
+const CATCH_UP: Duration = Duration::from_secs(2);
+
+/// What a [`UpkeepService`] is built from.
+#[derive(Debug, Clone)]
+pub struct UpkeepParts {
+    /// The control plane, for reads.
+    pub plane: ControlPlane,
+    /// Waits for the newest view.
+    pub waiting_reads: WaitingReads,
+    /// The user databases.
+    pub stores: UserStores,
+    /// Decides about access.
+    pub access: AccessPolicy,
+    /// How long a rotated refresh token may be presented again.
+    pub refresh_overlap: Duration,
+    /// How long security events are kept in the databases (`AUDIT_RETENTION`); `None` keeps them forever.
+    pub event_retention: Option<Duration>,
+    /// `Retry-After` of a clean-up that needs the leader.
+    pub retry_after: Duration,
+}
+
+/// Sweeps and cleans up the user databases. Cheap to clone.
+#[derive(Debug, Clone)]
+pub struct UpkeepService {
+    parts: OpaqueArc<UpkeepParts>,
+    cleaned: CleanedTenants,
+    /// The revision of each tenant at which this node has emptied its deleted groups.
+    groups_emptied_at: Arc<Mutex<BTreeMap<Slug, u64>>>,
+}
+
+impl Deref for UpkeepService {
+    type Target = UpkeepParts;
+
+    fn deref(&self) -> &UpkeepParts {
+        &self.parts
+    }
+}
+
+impl UpkeepService {
+    /// Builds the service.
+    pub fn new(parts: UpkeepParts) -> Self {
+        Self {
+            parts: OpaqueArc::new(parts),
+            cleaned: CleanedTenants::default(),
+            groups_emptied_at: Arc::default(),
+        }
+    }
+
+    /// Runs `work` for the global database and for those of tenants, several at once. It also gets the tenant whose own
+    /// database it is.
+    ///
+    /// # Errors
+    /// The first error, after every database was tried.
+    async fn run_on_all_databases<F>(&self, work: impl Fn(Database, Option<Slug>) -> F) -> Result<()>
+    where
+        F: Future<Output = Result<()>>,
+    {
+        let (stores, work) = (&self.stores, &work);
+        let global = async {
+            match stores.pools().global() {
+                Some(global) => Box::pin(work(global.clone(), None)).await,
+                None => Ok(()),
+            }
+        };
+        let own = run_on_each(stores.entries_with_own_database(), |entry| async move {
+            work(stores.database(&entry.tenant)?, Some(entry.tenant.slug.clone())).await
+        });
+        let (global, own) = futures::join!(global, own);
+        global.and(own)
+    }
+
+    /// A view that is as new as the rows that were read before.
+    ///
+    /// # Errors
+    /// `no_leader` if this node does not lead, or lags behind.
+    async fn leading_view(&self) -> Result<Arc<View>> {
+        self.plane.leading_view(CATCH_UP).await.ok_or_else(|| Error::no_leader(self.retry_after))
+    }
+}

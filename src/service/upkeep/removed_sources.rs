@@ -8,14 +8,10 @@ use hellojohn_control::documents::{SourceKind, Tenant};
 use hellojohn_control::{OrganizationId, Slug, View};
 use hellojohn_store::Database;
 
-use super::sweep::own_databases;
-use super::token_revocation::CATCH_UP;
-use crate::control_plane::ControlPlaneService;
+use super::UpkeepService;
+use crate::Result;
 use crate::access::BoundSource;
 use crate::organizations::take_mapped_roles;
-use crate::user_store::UserStores;
-use crate::user_store::visits::run_on_each;
-use crate::{Error, Result};
 
 /// The tenant of a stored role, if it has removed the role's source. `only` is the tenant whose own database has the role.
 fn find_tenant_without<'a>(
@@ -30,13 +26,13 @@ fn find_tenant_without<'a>(
     (is_stored_here && !is_present).then_some(tenant)
 }
 
-impl ControlPlaneService {
+impl UpkeepService {
     /// After a write to the tenant `before`.
-    pub(crate) async fn drop_roles_of_removed(&self, stores: &UserStores, before: &Tenant) -> Result<()> {
+    pub(crate) async fn drop_roles_of_removed(&self, before: &Tenant) -> Result<()> {
         // The outcome of the write lacks the sources of organizations.
-        let entry = self.tenant(&before.slug)?;
+        let entry = self.stores.tenant(&before.slug)?;
         let after = &entry.tenant;
-        if stores.has_no_database(after) {
+        if self.stores.has_no_database(after) {
             return Ok(());
         }
         for name in before.settings.changed_sources(&after.settings) {
@@ -45,8 +41,7 @@ impl ControlPlaneService {
                 if before.has_source(kind, &id) && !after.has_source(kind, &id) {
                     let organization =
                         BoundSource::find(before, kind, &name).and_then(|source| source.organization_id());
-                    self.drop_mapped_roles(stores, after, &kind.qualify(&id), organization.map(|(id, _)| id))
-                        .await?;
+                    self.drop_mapped_roles(after, &kind.qualify(&id), organization.map(|(id, _)| id)).await?;
                 }
             }
         }
@@ -54,25 +49,16 @@ impl ControlPlaneService {
     }
 
     /// For removals whose clean-up has failed, and those by version 0.1. `only` is the tenant whose own database it is.
-    pub(super) async fn drop_orphaned_roles(
-        &self,
-        stores: &UserStores,
-        database: &Database,
-        only: Option<&Slug>,
-    ) -> Result<()> {
+    pub(super) async fn drop_orphaned_roles(&self, database: &Database, only: Option<&Slug>) -> Result<()> {
         let mut after = <(String, String)>::default();
         loop {
             let pairs = database.mapped_sources(&after).await?;
             let Some(last) = pairs.last() else { return Ok(()) };
             after.clone_from(last);
-            let view = self
-                .plane
-                .leading_view(CATCH_UP)
-                .await
-                .ok_or_else(|| Error::no_leader(self.defaults.retry_after))?;
+            let view = self.leading_view().await?;
             for (slug, source) in &pairs {
                 if let Some(tenant) = find_tenant_without(&view, slug, source, only) {
-                    self.drop_mapped_roles(stores, tenant, source, None).await?;
+                    self.drop_mapped_roles(tenant, source, None).await?;
                 }
             }
         }
@@ -82,40 +68,24 @@ impl ControlPlaneService {
     ///
     /// # Errors
     /// The first error, after every database was tried. The next run continues.
-    pub async fn drop_orphaned_member_roles(&self, stores: &UserStores) -> Result<()> {
-        let global = match stores.pools().global() {
-            Some(global) => Box::pin(self.drop_orphaned_member_roles_in(stores, global, None)).await,
-            None => Ok(()),
-        };
-        let own = run_on_each(own_databases(self), |entry| async move {
-            self.drop_orphaned_member_roles_in(
-                stores,
-                &stores.database(&entry.tenant)?,
-                Some(&entry.tenant.slug),
-            )
-            .await
-        });
-        global.and(own.await)
+    pub async fn drop_orphaned_member_roles(&self) -> Result<()> {
+        self.run_on_all_databases(|database, only| async move {
+            self.drop_orphaned_member_roles_in(&database, only.as_ref()).await
+        })
+        .await
     }
 
-    async fn drop_orphaned_member_roles_in(
-        &self,
-        stores: &UserStores,
-        database: &Database,
-        only: Option<&Slug>,
-    ) -> Result<()> {
+    async fn drop_orphaned_member_roles_in(&self, database: &Database, only: Option<&Slug>) -> Result<()> {
         let mut members = database.member_role_sources(None).await?;
         while !members.is_empty() {
-            let view = self.plane.leading_view(CATCH_UP).await;
-            let view = view.ok_or_else(|| Error::no_leader(self.defaults.retry_after))?;
+            let view = self.leading_view().await?;
             let mut seen = BTreeSet::new();
             for member in &members {
                 for source in &member.sources {
                     if seen.insert((member.tenant.clone(), member.organization.0, source.clone()))
                         && let Some(tenant) = find_tenant_without(&view, &member.tenant, source, only)
                     {
-                        Box::pin(self.drop_mapped_roles(stores, tenant, source, Some(member.organization)))
-                            .await?;
+                        Box::pin(self.drop_mapped_roles(tenant, source, Some(member.organization))).await?;
                     }
                 }
             }
@@ -126,13 +96,12 @@ impl ControlPlaneService {
 
     async fn drop_mapped_roles(
         &self,
-        stores: &UserStores,
         tenant: &Tenant,
         source: &str,
         organization: Option<OrganizationId>,
     ) -> Result<()> {
         loop {
-            let mut work = stores.begin(tenant).await?;
+            let mut work = self.stores.begin(tenant).await?;
             let mut holders = work.roles().holders(source).await?;
             if let Some(id) =
                 organization.filter(|_| holders.is_empty() && tenant.settings.organizations.is_some())

@@ -4,16 +4,15 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use hellojohn_control::{TenantEntry, Timestamp};
+use hellojohn_control::Timestamp;
 use hellojohn_store::Database;
 use hellojohn_store::pg::audit::retention::AuditRetention;
 use hellojohn_store::pg::upkeep::expired_rows::Sweep;
 use hellojohn_store::pg::upkeep::jobs::JobTurn;
 
+use super::UpkeepService;
 use crate::Result;
-use crate::control_plane::ControlPlaneService;
 use crate::health::clock_watch::DeletionClock;
-use crate::user_store::UserStores;
 use crate::user_store::visits::run_on_each;
 
 /// Most batches of one kind in one run. The next run continues.
@@ -24,13 +23,13 @@ const USED: Duration = Duration::from_secs(60);
 /// Pause between two batches, so that a large sweep does not slow down logins.
 const PAUSE: Duration = Duration::from_millis(20);
 
-impl ControlPlaneService {
+impl UpkeepService {
     /// Sweeps the global database, if it is this node's turn. Does nothing if none is configured.
     ///
     /// # Errors
     /// The first error, after every kind was tried.
-    pub async fn sweep_global(&self, stores: &UserStores, clock: &dyn DeletionClock) -> Result<()> {
-        let Some(global) = stores.pools().global() else { return Ok(()) };
+    pub async fn sweep_global(&self, clock: &dyn DeletionClock) -> Result<()> {
+        let Some(global) = self.stores.pools().global() else { return Ok(()) };
         self.sweep(global, clock, |sweep| {
             let now = u32::try_from(self.plane.now().secs()).unwrap_or(u32::MAX);
             metrics::gauge!("hellojohn_sweep_last_run_timestamp_seconds", "kind" => sweep.kind).set(now);
@@ -43,14 +42,14 @@ impl ControlPlaneService {
     ///
     /// # Errors
     /// The first error, after every database was tried.
-    pub async fn sweep_tenants(&self, stores: &UserStores, clock: &dyn DeletionClock) -> Result<()> {
+    pub async fn sweep_tenants(&self, clock: &dyn DeletionClock) -> Result<()> {
         if self.plane.node().check_writable().is_ok() {
-            return run_on_each(own_databases(self), |entry| async move {
-                self.sweep(&stores.database(&entry.tenant)?, clock, |_| {}).await
+            return run_on_each(self.stores.entries_with_own_database(), |entry| async move {
+                self.sweep(&self.stores.database(&entry.tenant)?, clock, |_| {}).await
             })
             .await;
         }
-        let connected = stores.pools().connected_tenants();
+        let connected = self.stores.pools().connected_tenants();
         run_on_each(connected, |database| async move { self.sweep(&database, clock, |_| {}).await }).await
     }
 
@@ -59,8 +58,8 @@ impl ControlPlaneService {
     ///
     /// # Errors
     /// The first error, after every database was tried.
-    pub async fn sweep_used(&self, stores: &UserStores, clock: &dyn DeletionClock) -> Result<()> {
-        let used = stores.pools().used_tenants(USED + self.defaults.lifetimes.refresh_overlap);
+    pub async fn sweep_used(&self, clock: &dyn DeletionClock) -> Result<()> {
+        let used = self.stores.pools().used_tenants(USED + self.refresh_overlap);
         run_on_each(used, |database| async move { self.sweep(&database, clock, |_| {}).await }).await
     }
 
@@ -98,7 +97,7 @@ impl ControlPlaneService {
             Some((slug.as_str().to_owned(), Duration::from_hours(24 * u64::from(days))))
         });
         Some(Arc::new(AuditRetention {
-            default: self.defaults.event_retention,
+            default: self.event_retention,
             of_tenants: of_tenants.collect(),
             known: view.tenants().keys().map(ToString::to_string).collect(),
         }))
@@ -107,7 +106,7 @@ impl ControlPlaneService {
     /// Whether this node had a turn.
     async fn sweep_kind(&self, database: &Database, sweep: &Sweep, mut now: Timestamp) -> Result<bool> {
         if sweep.ends_overlaps() {
-            now = database.overlap_time(now, self.defaults.lifetimes.refresh_overlap).await?;
+            now = database.overlap_time(now, self.refresh_overlap).await?;
         }
         for portion in 0..PORTIONS {
             let turn = database.sweep(sweep, now).await?;
@@ -120,11 +119,4 @@ impl ControlPlaneService {
         }
         Ok(true)
     }
-}
-
-/// The tenants that have a database of their own.
-pub(crate) fn own_databases(control_plane: &ControlPlaneService) -> Vec<Arc<TenantEntry>> {
-    let view = control_plane.plane.view();
-    let own = view.tenants().values().filter(|entry| entry.tenant.settings.user_store.is_some());
-    own.cloned().collect()
 }

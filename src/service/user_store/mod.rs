@@ -243,9 +243,12 @@ impl UserStores {
     }
 
     pub(super) fn tenants_with_own_database(&self) -> Vec<Slug> {
+        self.entries_with_own_database().iter().map(|entry| entry.tenant.slug.clone()).collect()
+    }
+
+    pub(crate) fn entries_with_own_database(&self) -> Vec<Arc<TenantEntry>> {
         let view = self.view();
-        let own = view.tenants().iter().filter(|(_, entry)| entry.tenant.settings.user_store.is_some());
-        own.map(|(slug, _)| slug.clone()).collect()
+        view.tenants().values().filter(|entry| entry.tenant.settings.user_store.is_some()).cloned().collect()
     }
 
     /// The tenant's own database, if it exists and has one.

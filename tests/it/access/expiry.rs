@@ -99,7 +99,7 @@ async fn an_expiry_shortens_no_lasting_membership_and_survives_a_rename_and_an_e
 
     assert_eq!(on_group(&world, "POST", "staff/rename", json!({"name": "crew"})).await.status, 200);
     wait(&world, 61);
-    Box::pin(world.state.control_plane.finish_group_deletions(&world.state.stores)).await.unwrap();
+    Box::pin(world.services.upkeep.finish_group_deletions()).await.unwrap();
     assert_eq!(edit(&world, &world.root(), &ada, json!({"expires_at": later})).await.status, 200);
     let export = async || {
         let page = world.get("/v1/admin/users/export?tenant_id=acme", &world.root()).await.json();

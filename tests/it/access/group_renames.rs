@@ -25,7 +25,7 @@ async fn rename(world: &World, old: &str, new: &str) {
 }
 
 async fn run_job(world: &World) {
-    Box::pin(world.state.control_plane.finish_group_deletions(&world.state.stores)).await.unwrap();
+    Box::pin(world.services.upkeep.finish_group_deletions()).await.unwrap();
 }
 
 fn wait_a_minute(world: &World) {
@@ -44,7 +44,7 @@ async fn members_keep_their_tokens_and_rights_before_and_after_their_rows_move()
     rename(&world, "team", "crew").await;
     for rows_left in [2, 0] {
         run_job(&world).await;
-        Box::pin(world.state.control_plane.revoke_lost_access(&world.state.stores)).await.unwrap();
+        Box::pin(world.services.upkeep.revoke_lost_access()).await.unwrap();
         assert_eq!(world.count(OLD_ROWS).await, rows_left);
         tokens = TokenPair::of(&world.refresh(&tokens.refresh).await);
         assert_eq!(

@@ -228,7 +228,7 @@ async fn a_job_removes_and_reports_the_members_that_an_interrupted_deletion_has_
     change_members(&world, "kept", json!({"add": [id]})).await;
     world.put_tenant("acme", json!({"settings": {"events": {}}})).await;
     write_without_cleanup(&world, json!({"staff": null})).await;
-    Box::pin(world.state.control_plane.finish_group_deletions(&world.state.stores)).await.unwrap();
+    Box::pin(world.services.upkeep.finish_group_deletions()).await.unwrap();
     assert_eq!(world.count("SELECT count(*) FROM user_roles WHERE role = 'staff'").await, 0);
     assert_eq!(members(&world, "kept", "id").await, json!([id]));
     // It becomes `group.member_removed` when it is numbered.

@@ -73,7 +73,7 @@ async fn check_networks_of_a_tenant(world: &World) {
     author.principal.tenant = "acme".to_owned();
     let (state, acme) = (&world.state, slug("acme"));
     let input = serde_json::from_value(json!({"settings": rule})).unwrap();
-    let written = Box::pin(state.control_plane.put_tenant(&author, &acme, input, &state.stores)).await;
+    let written = Box::pin(state.control_plane.put_tenant(&author, &acme, input)).await;
     assert_eq!(written.err().map(|error| error.code()), Some(Code::ValidationFailed));
 
     let (mut ann, server) = (world.visitor(), basic("server", &world.secret("acme", "server").await));

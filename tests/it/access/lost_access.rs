@@ -66,7 +66,7 @@ async fn every_change_that_takes_access_away_ends_only_the_tokens_that_needed_it
             "rule" => restrict(world, "app").await,
             "included role" => put_group(world, "interns", json!({"roles": []})).await,
             "job" => {
-                let finish = || world.state.control_plane.revoke_lost_access(&world.state.stores);
+                let finish = || world.services.upkeep.revoke_lost_access();
                 finish().await.unwrap();
                 write_without_cleanup(world, json!({"interns": {"roles": []}})).await;
                 finish().await.unwrap();

@@ -93,7 +93,7 @@ async fn a_job_takes_the_roles_that_an_interrupted_removal_has_left() {
     let ada = source.create("Users", json!({"userName": ADA})).await;
     source.create("Groups", json!({"displayName": "Finance", "members": [{"value": ada}]})).await;
     assert_eq!(world.sql(LEAVE_OVER).await, 1);
-    Box::pin(world.state.control_plane.drop_orphaned_member_roles(&world.state.stores)).await.unwrap();
+    Box::pin(world.services.upkeep.drop_orphaned_member_roles()).await.unwrap();
     assert_eq!(world.stored_member_roles().await, ["billing member"]);
     world.end().await;
 }

@@ -84,7 +84,7 @@ impl GeneratedClient {
 
     /// Restores everything that the examples name.
     async fn prepare(&self) {
-        self.world.state.control_plane.run_moves(&self.world.state.stores).await.unwrap();
+        self.world.state.databases.run_moves().await.unwrap();
         self.world.put_tenant(TENANT, json!({"settings": null})).await;
         let webhooks = json!({"siem": {"url": "https://siem.example", "kind": "audit"}});
         self.world

@@ -48,7 +48,7 @@ async fn a_small_tenant_is_counted_at_once() {
     let run = ran_with(&url, &std::env::temp_dir(), command, &[("HELLOJOHN_BEARER", root.as_str())]).await;
     assert!(run.out.contains("wrong_password"), "{}{}", run.out, run.err);
 
-    world.state.control_plane.delete_tenant(&context(), &slug("acme"), &world.state.stores).await.unwrap();
+    world.state.control_plane.delete_tenant(&context(), &slug("acme")).await.unwrap();
     world.clock.advance(HOUR);
     world.put_tenant("acme", json!({})).await;
     assert_eq!(stats(&world).await["days"][29]["logins"], 0, "the events of the deleted tenant");

@@ -58,8 +58,7 @@ const PEOPLE: &str = "SELECT count(*) FROM users WHERE tenant = 'acme'";
 
 impl World {
     async fn delete_acme(&self) {
-        let (catalogue, stores) = (&self.state.control_plane, &self.state.stores);
-        catalogue.delete_tenant(&context(), &slug("acme"), stores).await.unwrap();
+        self.state.control_plane.delete_tenant(&context(), &slug("acme")).await.unwrap();
     }
 
     /// Deletes the tenant and makes it again, with its client.

@@ -121,7 +121,7 @@ async fn an_interrupted_restore_goes_on_and_tools_of_the_wrong_version_are_passe
     host.succeeds("restore --missing-only");
     let copy = hellojohn_service::upkeep::AuditCopy::new(world.plane.clone(), world.state.stores.clone());
     until("the record", || async {
-        world.state.control_plane.record_restores(&world.state.stores).await.and(copy.run().await).is_ok()
+        world.state.databases.record_restores().await.and(copy.run().await).is_ok()
     })
     .await;
     assert!(count(&world.db, "audit_events WHERE action = 'backup.restore'").await > 0);

@@ -42,7 +42,7 @@ impl OperatorHost {
             World::on(TestDb::new().await, tempfile::tempdir().unwrap(), SystemClock.now(), choice).await;
         world.create_tenants().await;
         world.wait_for_newest_format().await;
-        world.state.control_plane.record_global_identity(&world.state.stores).await.unwrap();
+        world.state.databases.record_global_identity().await.unwrap();
         let mut host = Self { directory: tempfile::tempdir().unwrap(), env: BTreeMap::new() };
         let fixed =
             [("SIGNING_MASTER_KEY", SIGNING), ("SECRETBOX_MASTER_KEY", SECRETBOX), ("DISABLE_DOTENV", "1")];
@@ -95,7 +95,7 @@ async fn add_beta(world: &World) -> TestDb {
     world.put_tenant("beta", json!({"settings": {"userStore": {"dsn": own.direct_dsn()}}})).await;
     world.put_client("beta", "web", json!({})).await;
     assert_eq!(world.try_register("beta", ANN).await.status, 201);
-    world.state.control_plane.record_own_identities(&world.state.stores).await.unwrap();
+    world.state.databases.record_own_identities().await.unwrap();
     own
 }
 

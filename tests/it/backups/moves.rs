@@ -34,7 +34,7 @@ pub(super) async fn move_to(world: &World, dsn: Option<String>) -> Value {
     let path = format!("{ACME}/move");
     let begun = world.ask("POST", &path, &world.root(), json!({"dsn": dsn})).await;
     assert_eq!(begun.json()["phase"], "copying", "{}", begun.text());
-    world.state.control_plane.run_moves(&world.state.stores).await.unwrap();
+    world.state.databases.run_moves().await.unwrap();
     world.get(&path, &world.root()).await.json()
 }
 
@@ -155,7 +155,7 @@ async fn only_force_opens_a_tenant_that_a_restore_has_closed() {
     assert_eq!(world.ask("POST", &path, &world.root(), json!({"dsn": own.dsn()})).await.status, 412);
     for (query, closed) in [("", 1), ("?force=1", 0)] {
         world.ask("DELETE", &format!("{path}{query}"), &world.root(), Value::Null).await;
-        world.state.control_plane.run_moves(&world.state.stores).await.unwrap();
+        world.state.databases.run_moves().await.unwrap();
         assert_eq!(count(&world.db, "tenant_moves").await, closed);
     }
     world.end().await;

@@ -87,7 +87,7 @@ async fn a_tenant_that_is_deleted_and_seeded_again_has_its_people() {
     let ann = format!("{{email: ann@example.com, password: {PASSWORD}, email_verified: true}}");
     assert_eq!(results(&seed(&world, &url, &admin, &ann).await.json()), ["kept", "kept", "created"]);
     assert_eq!(world.try_login("acme", "ann@example.com", PASSWORD).await.status, 200);
-    world.state.control_plane.delete_tenant(&context(), &slug("acme"), &world.state.stores).await.unwrap();
+    world.state.control_plane.delete_tenant(&context(), &slug("acme")).await.unwrap();
     world.clock.advance(Duration::from_secs(1));
 
     let again = seed(&world, &url, &admin, &ann).await;

@@ -18,7 +18,7 @@ async fn the_cluster_page_tells_of_the_last_good_backup() {
         let made_at = time.parse().unwrap();
         let record = BackupRecord { made_at, place: time.to_owned(), key_ids: Vec::new(), is_complete };
         world.db.database().record_backup(&record, &[]).await.unwrap();
-        world.state.control_plane.look_up_last_backup(&world.state.stores).await.unwrap();
+        world.state.databases.look_up_last_backup().await.unwrap();
         root.visit("/cluster").await.says(200, shown);
     }
     world.end().await;

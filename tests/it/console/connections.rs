@@ -186,7 +186,7 @@ async fn an_application_keeps_its_instructions_and_gets_a_test_user() {
     for (hours, users) in [(23, 2), (2, 1)] {
         world.clock.advance(Duration::from_secs(hours * 3600));
         make_due(&world.db).await;
-        world.state.control_plane.sweep_global(&world.state.stores, &world.deletion_clock()).await.unwrap();
+        world.services.upkeep.sweep_global(&world.deletion_clock()).await.unwrap();
         assert_eq!(world.count("SELECT count(*) FROM users").await, users);
     }
     world.end().await;

@@ -17,7 +17,7 @@ async fn a_move_is_begun_and_cancelled() {
     root.fill_in(PAGE, &[("dsn", &own.dsn())]).await;
     page(&mut root).await.says(200, "The users are being copied");
     root.fill_in(PAGE, &[("do", "cancel")]).await;
-    world.state.control_plane.run_moves(&world.state.stores).await.unwrap();
+    world.state.databases.run_moves().await.unwrap();
     page(&mut root).await.says(200, "it was cancelled");
     world.end().await;
 }

@@ -122,7 +122,7 @@ async fn events_are_kept_for_as_long_as_the_setting_says() {
         world.register("acme", "ann@example.com").await;
         world.clock.advance(Duration::from_secs(3600));
         world.register("acme", "bob@example.com").await;
-        world.state.control_plane.sweep_global(&world.state.stores, &world.deletion_clock()).await.unwrap();
+        world.services.upkeep.sweep_global(&world.deletion_clock()).await.unwrap();
         assert_eq!(world.count("SELECT count(*) FROM audit_events").await, left, "{retention}");
         world.end().await;
     }

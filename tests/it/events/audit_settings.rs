@@ -28,7 +28,7 @@ async fn left_after(world: &World, days: u32) -> Vec<String> {
         FROM unnest(ARRAY['acme', 'local', 'gone']) WITH ORDINALITY AS tenants (slug, n) ORDER BY n";
     world.clock.advance(DAY * days);
     make_due(&world.db).await;
-    world.state.control_plane.sweep_global(&world.state.stores, &world.deletion_clock()).await.unwrap();
+    world.services.upkeep.sweep_global(&world.deletion_clock()).await.unwrap();
     sqlx::query_scalar(LEFT).fetch_all(&mut world.db.connection().await).await.unwrap()
 }
 

@@ -270,7 +270,7 @@ async fn a_cursor_that_would_miss_events_is_gone() {
     assert_eq!(status(&cursor).await, 410, "events were off");
 
     world.login("acme", ANN).await;
-    world.state.control_plane.delete_tenant(&context(), &slug("acme"), &world.state.stores).await.unwrap();
+    world.state.control_plane.delete_tenant(&context(), &slug("acme")).await.unwrap();
     world.clock.advance(Duration::from_secs(1));
     set(json!({})).await;
     assert_eq!(
@@ -344,7 +344,7 @@ async fn the_cleanup_switches_off_what_no_node_saw_end() {
     page(&world, "").await;
     world.register("acme", ANN).await;
     world.put_tenant("acme", json!({"settings": {"events": {"enabled": false}}})).await;
-    world.state.control_plane.revoke_orphans(&world.state.stores).await.unwrap();
+    world.services.upkeep.revoke_orphans().await.unwrap();
     world.register("acme", "bob@example.com").await;
     assert_eq!(world.count("SELECT count(*) FROM pending_events").await, 0);
     world.end().await;

@@ -177,12 +177,12 @@ impl TestNode {
         let gate = Arc::new(assembled.services.state.control_plane.clone());
         let router = router(&assembled, gate);
         let node = Self { assembled, stop, router, _root: root };
-        let catalogue = &node.assembled.services.state.control_plane;
+        let (keys, plane) = (&node.assembled.services.state.keys, &node.assembled.plane);
         // The leader raises the format by itself, with a write that must not come between those of a test.
         until("the node leads, and has its keys and the newest format", || async {
             // Has no effect until the node leads.
-            let _tended = catalogue.tend_keys(catalogue.plane().now()).await;
-            let view = catalogue.plane().view();
+            let _tended = keys.tend_keys(plane.now()).await;
+            let view = plane.view();
             view.missing_keys(1).is_empty() && view.format() == FORMAT
         })
         .await;
@@ -192,10 +192,10 @@ impl TestNode {
     /// A node with the defaults of a cluster that this release formed.
     pub(crate) async fn compatible() -> Self {
         let node = Self::with(&[("CLIENT_DEFAULTS", "compatible")]).await;
-        let catalogue = &node.assembled.services.state.control_plane;
+        let (keys, plane) = (&node.assembled.services.state.keys, &node.assembled.plane);
         until("the cluster has an RSA key", || async {
-            let _tended = catalogue.tend_keys(catalogue.plane().now()).await;
-            catalogue.plane().view().global_keys().active(Alg::Rs256).is_some()
+            let _tended = keys.tend_keys(plane.now()).await;
+            plane.view().global_keys().active(Alg::Rs256).is_some()
         })
         .await;
         node

@@ -150,7 +150,7 @@ async fn orphans_are_found_by_client_and_by_tenant() {
         cookie_of(&world.log_in_browser_with(&alone, "").await),
         world.browser("acme", "ann@example.com").await,
     ];
-    let run = async || world.state.control_plane.revoke_orphans(&world.state.stores).await.unwrap();
+    let run = async || world.services.upkeep.revoke_orphans().await.unwrap();
     run().await;
     assert_eq!(world.count(LIVE).await, 3);
     world.delete_client("acme", "other").await;

@@ -25,7 +25,7 @@ impl World {
     /// Runs the leader's job for signing keys.
     pub(crate) async fn tend_keys(&self) {
         let now = hellojohn_domain::runtime::clock::Clock::now(&*self.clock);
-        self.state.control_plane.tend_keys(now).await.unwrap();
+        self.state.keys.tend_keys(now).await.unwrap();
     }
 
     async fn id_token(&self, cookie: &str) -> String {
@@ -195,7 +195,7 @@ async fn each_kind_of_key_rotates_on_its_own() {
         let others: Vec<_> = active(&world).into_iter().filter(|(other, _)| *other != alg).collect();
         let rotation =
             RotationOptions { alg: Some(alg), grace_seconds: Some(60), ..RotationOptions::default() };
-        world.state.control_plane.rotate_keys(&context(), KeySet::Global, rotation).await.unwrap();
+        world.state.keys.rotate_keys(&context(), KeySet::Global, rotation).await.unwrap();
         let new = world.id_token(&cookie).await;
         assert_ne!(part(&old, 0)["kid"], part(&new, 0)["kid"]);
         for token in [&old, &new] {

@@ -393,14 +393,9 @@ async fn an_id_token_of_a_retired_key_names_the_client_only() {
     let world = World::with_exits().await;
     let mut ann = world.browser_with_app("ann@example.com").await;
     let now = RotationOptions { grace_seconds: Some(0), ..RotationOptions::default() };
-    world.state.control_plane.rotate_keys(&context(), KeySet::Global, now).await.unwrap();
+    world.state.keys.rotate_keys(&context(), KeySet::Global, now).await.unwrap();
     world.clock.advance(Duration::from_secs(1));
-    world
-        .state
-        .control_plane
-        .tend_keys(hellojohn_domain::runtime::clock::Clock::now(&*world.clock))
-        .await
-        .unwrap();
+    world.state.keys.tend_keys(hellojohn_domain::runtime::clock::Clock::now(&*world.clock)).await.unwrap();
     let token = ann.id_token.clone();
     let page = ann.leave(&[("id_token_hint", &token), ("post_logout_redirect_uri", GOODBYE)]).await;
     assert!(page.answer.status == 200 && ann.sits().await, "{}", page.text());

@@ -126,9 +126,12 @@ impl World {
 
     /// Adds scopes to a tenant.
     pub(crate) async fn add_scopes(&self, tenant: &str, scopes: Value) {
-        let (catalogue, stores) = (&self.state.control_plane, &self.state.stores);
         let scopes = serde_json::from_value(scopes).unwrap();
-        catalogue.put_scopes(&context(), &slug(tenant), scopes, ScopesMode::Merge, stores).await.unwrap();
+        self.state
+            .control_plane
+            .put_scopes(&context(), &slug(tenant), scopes, ScopesMode::Merge)
+            .await
+            .unwrap();
     }
 
     /// A new secret of a confidential client.

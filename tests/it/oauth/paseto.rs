@@ -113,7 +113,7 @@ async fn a_tenant_gets_a_paseto_key_and_rotates_it_with_a_grace_period() {
     let old = client_token(&world, &server).await;
     let rotation =
         RotationOptions { alg: Some(Alg::EdDsa), grace_seconds: Some(60), ..RotationOptions::default() };
-    world.state.control_plane.rotate_keys(&context(), KeySet::Tenant(slug("acme")), rotation).await.unwrap();
+    world.state.keys.rotate_keys(&context(), KeySet::Tenant(slug("acme")), rotation).await.unwrap();
     let new = client_token(&world, &server).await;
     for is_in_grace in [true, false] {
         for (token, is_valid) in [(&old, is_in_grace), (&new, true)] {

@@ -62,17 +62,17 @@ async fn a_tenant_key_is_good_for_its_own_tenant_only() {
 async fn a_rotated_key_verifies_until_its_grace_ends() {
     let world = World::new().await;
     let old = world.session("acme", "ann@example.com").await;
-    let catalogue = &world.state.control_plane;
+    let keys = &world.state.keys;
     let rotation =
         hellojohn_api::operations::keys::RotationOptions { grace_seconds: Some(60), ..Default::default() };
-    catalogue.rotate_keys(&crate::world::context(), KeySet::Global, rotation).await.unwrap();
+    keys.rotate_keys(&crate::world::context(), KeySet::Global, rotation).await.unwrap();
     let new = world.login("acme", "ann@example.com").await;
     assert_ne!(part(&old.access, 0)["kid"], part(&new.access, 0)["kid"]);
     for tokens in [&old, &new] {
         assert_eq!(world.get("/v1/me", &tokens.access).await.status, 200);
     }
     world.clock.advance(Duration::from_secs(60));
-    catalogue.tend_keys(hellojohn_domain::runtime::clock::Clock::now(&*world.clock)).await.unwrap();
+    keys.tend_keys(hellojohn_domain::runtime::clock::Clock::now(&*world.clock)).await.unwrap();
     assert_eq!(world.get("/v1/me", &old.access).await.status, 401);
     assert_eq!(world.get("/v1/me", &new.access).await.status, 200);
     world.state.login_service.sessions().forget_old_keys();

@@ -76,7 +76,7 @@ async fn rotated(prepublish_seconds: u32) -> BTreeMap<Alg, VerificationCounts> {
                 prepublish_seconds,
                 ..RotationOptions::default()
             };
-            world.state.control_plane.rotate_keys(&context(), KeySet::Global, rotation).await.unwrap();
+            world.state.keys.rotate_keys(&context(), KeySet::Global, rotation).await.unwrap();
         }
         for (alg, refresh) in &mut sessions {
             let answer = world.refresh(refresh).await;

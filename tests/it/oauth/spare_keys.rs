@@ -17,22 +17,22 @@ async fn a_new_tenant_takes_an_rsa_key_that_was_made_ahead() {
     let world = World::with_keys().await;
     let env = vec![("CLIENT_DEFAULTS", "compatible".to_owned())];
     let (services, _) = world.twin(&Choice { env, ..Choice::default() });
-    let catalogue = &services.state.control_plane;
+    let keys = &services.state.keys;
     let deadline = Instant::now() + Duration::from_secs(90);
-    while catalogue.spare_key_count() < 4 {
+    while keys.spare_key_count() < 4 {
         assert!(Instant::now() < deadline, "too few keys are made ahead");
-        catalogue.tend_keys(world.plane.now()).await.unwrap();
+        keys.tend_keys(world.plane.now()).await.unwrap();
         tokio::time::sleep(Duration::from_millis(20)).await;
     }
 
     let input = serde_json::from_value(json!({"settings": {"issuerMode": "path"}})).unwrap();
-    Box::pin(catalogue.put_tenant(&context(), &slug("fresh"), input, &services.state.stores)).await.unwrap();
+    Box::pin(services.state.control_plane.put_tenant(&context(), &slug("fresh"), input)).await.unwrap();
     assert!(world.plane.view().tenant(&slug("fresh")).unwrap().keys.active(Alg::Rs256).is_some());
-    assert_eq!(catalogue.spare_key_count(), 3);
+    assert_eq!(keys.spare_key_count(), 3);
 
     world.lose_the_leader().await;
-    catalogue.tend_keys(world.plane.now()).await.unwrap();
-    assert_eq!(catalogue.spare_key_count(), 0);
+    keys.tend_keys(world.plane.now()).await.unwrap();
+    assert_eq!(keys.spare_key_count(), 0);
     world.end().await;
 }
 
@@ -52,13 +52,13 @@ async fn a_rotation_makes_all_keys_before_it_writes_one() {
     let world = World::with_keys().await;
     world.wait_for_newest_format().await;
     let second = RotationOptions { alg: Some(Alg::Es256), ..RotationOptions::default() };
-    world.state.control_plane.rotate_keys(&context(), KeySet::Global, second).await.unwrap();
+    world.state.keys.rotate_keys(&context(), KeySet::Global, second).await.unwrap();
     let before = world.plane.view().global_keys().keys().len();
 
     let rng = Arc::new(KeyCountingRng(world.plane.clone(), Mutex::default()));
     let (services, _) = world.twin(&Choice { rng: Some(rng.clone()), ..Choice::default() });
     let all = RotationOptions::default();
-    services.state.control_plane.rotate_keys(&context(), KeySet::Global, all).await.unwrap();
+    services.state.keys.rotate_keys(&context(), KeySet::Global, all).await.unwrap();
     assert!(world.plane.view().global_keys().keys().len() >= before + 2);
     assert_eq!(*rng.1.lock().unwrap(), BTreeSet::from([before]));
     world.end().await;

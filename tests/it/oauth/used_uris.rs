@@ -142,9 +142,7 @@ async fn a_uri_goes_with_its_wildcard_its_client_or_its_age() {
     assert_eq!(adopt(&world, cart).await.errors(), ["redirect_uris: nothing_recorded"]);
 
     let (control_plane, app) = (&world.state.control_plane, ClientId::parse("app").unwrap());
-    Box::pin(control_plane.delete_client(&context(), &slug("acme"), &app, &world.state.stores))
-        .await
-        .unwrap();
+    Box::pin(control_plane.delete_client(&context(), &slug("acme"), &app)).await.unwrap();
     assert_eq!(world.count(ROWS).await, 0);
 
     // As if the database had been down during the deletion.

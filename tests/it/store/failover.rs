@@ -247,7 +247,7 @@ async fn rotated_before_outage(world: &World) -> (String, String) {
     world.clock.advance(Duration::from_secs(60));
     world.sql("INSERT INTO commit_probes (at) VALUES (now() - interval '60 s')").await;
     make_due(&world.db).await;
-    world.state.control_plane.sweep_global(&world.state.stores, &world.deletion_clock()).await.unwrap();
+    world.services.upkeep.sweep_global(&world.deletion_clock()).await.unwrap();
     assert_eq!(TokenPair::of(&world.refresh(&used).await).refresh, successor);
     (used, successor)
 }
@@ -281,7 +281,7 @@ async fn a_client_that_returns_within_a_longer_overlap_stays_logged_in() {
     let used = world.session("acme", ANN).await.refresh;
     let successor = TokenPair::of(&world.refresh(&used).await).refresh;
     world.clock.advance(Duration::from_secs(119));
-    world.state.control_plane.sweep_global(&world.state.stores, &world.deletion_clock()).await.unwrap();
+    world.services.upkeep.sweep_global(&world.deletion_clock()).await.unwrap();
     assert_eq!(TokenPair::of(&world.refresh(&used).await).refresh, successor);
     world.clock.advance(Duration::from_secs(2));
     for token in [used, successor] {

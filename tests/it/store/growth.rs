@@ -124,7 +124,7 @@ async fn rows_by_table(world: &World) -> BTreeMap<String, i64> {
 async fn sweep_after(world: &World, days: u32) {
     world.clock.advance(DAY * days);
     make_due(&world.db).await;
-    world.state.control_plane.sweep_global(&world.state.stores, &world.deletion_clock()).await.unwrap();
+    world.services.upkeep.sweep_global(&world.deletion_clock()).await.unwrap();
 }
 
 /// Adds a row of this moment to each table. Every UUID is the user's, so the rows refer to each other.

@@ -65,8 +65,8 @@ async fn two_nodes_at_once_do_a_portion_once() {
     }
     // Neither starts again before the job is due.
     plant(&world.db, 10, 0).await;
-    for state in [&world.state, &twin.state] {
-        state.control_plane.sweep_global(&state.stores, &world.deletion_clock()).await.unwrap();
+    for services in [&world.services, &twin] {
+        services.upkeep.sweep_global(&world.deletion_clock()).await.unwrap();
         assert!(of_denials(one).await.is_none());
     }
     assert_eq!(world.count(DENIALS).await, 10);
@@ -83,7 +83,7 @@ async fn a_run_goes_on_until_nothing_is_left() {
     let turn = global.sweep(&sweep, world.clock.now()).await.unwrap();
     assert_eq!(turn, JobTurn::Done { rows: 1000, more: true });
     assert!(of_denials(global).await.is_some(), "due again at once");
-    world.state.control_plane.sweep_global(&world.state.stores, &world.deletion_clock()).await.unwrap();
+    world.services.upkeep.sweep_global(&world.deletion_clock()).await.unwrap();
     assert_eq!(world.count(DENIALS).await, 3);
     world.end().await;
 }
@@ -140,7 +140,7 @@ async fn rows_that_somebody_holds_are_skipped() {
     assert!(began.elapsed() < Duration::from_secs(3), "{:?}", began.elapsed());
     sqlx::raw_sql("ROLLBACK").execute(&mut holder).await.unwrap();
     make_due(&world.db).await;
-    world.state.control_plane.sweep_global(&world.state.stores, &world.deletion_clock()).await.unwrap();
+    world.services.upkeep.sweep_global(&world.deletion_clock()).await.unwrap();
     assert_eq!(world.count(DENIALS).await, 0);
     world.end().await;
 }
@@ -160,11 +160,10 @@ async fn sweeps_go_on_without_a_leader() {
         plant(db, 10, 3).await;
     }
     world.lose_the_leader().await;
-    let (catalogue, stores) = (&world.state.control_plane, &world.state.stores);
-    catalogue.sweep_global(stores, &world.deletion_clock()).await.unwrap();
-    catalogue.sweep_tenants(stores, &world.deletion_clock()).await.unwrap();
+    world.services.upkeep.sweep_global(&world.deletion_clock()).await.unwrap();
+    world.services.upkeep.sweep_tenants(&world.deletion_clock()).await.unwrap();
     let left = [denials(&world.db).await, denials(&used).await, denials(&unused).await];
-    assert_eq!((left, stores.pools().tenant_count()), ([3, 3, 13], 1));
+    assert_eq!((left, world.state.stores.pools().tenant_count()), ([3, 3, 13], 1));
     world.end().await;
 }
 
@@ -184,10 +183,9 @@ async fn overlaps_in_databases_of_tenants_are_cleared_soon() {
     };
     assert_eq!(kept().await, 1);
     world.clock.advance(Duration::from_secs(10));
-    let (catalogue, stores) = (&world.state.control_plane, &world.state.stores);
-    catalogue.sweep_global(stores, &world.deletion_clock()).await.unwrap();
+    world.services.upkeep.sweep_global(&world.deletion_clock()).await.unwrap();
     assert_eq!(kept().await, 1);
-    catalogue.sweep_used(stores, &world.deletion_clock()).await.unwrap();
+    world.services.upkeep.sweep_used(&world.deletion_clock()).await.unwrap();
     assert_eq!(kept().await, 0);
     world.end().await;
 }
@@ -201,10 +199,9 @@ async fn the_leader_sweeps_all_databases_of_tenants_that_live() {
         world.put_tenant(tenant, json!({"settings": {"userStore": {"dsn": dsn}}})).await;
     }
     plant(&own, 10, 3).await;
-    let (catalogue, stores) = (&world.state.control_plane, &world.state.stores);
-    assert!(catalogue.sweep_tenants(stores, &world.deletion_clock()).await.is_err());
+    assert!(world.services.upkeep.sweep_tenants(&world.deletion_clock()).await.is_err());
     assert_eq!(denials(&own).await, 3);
-    assert!(catalogue.revoke_orphans(stores).await.is_err());
+    assert!(world.services.upkeep.revoke_orphans().await.is_err());
     world.end().await;
 }
 
@@ -215,17 +212,16 @@ async fn a_sweep_that_fails_keeps_no_other_from_running() {
     plant(&world.db, 10, 0).await;
     world.sql("ALTER TABLE refresh_tokens RENAME COLUMN overlap_until TO hidden").await;
     world.sql("ALTER TABLE known_devices RENAME COLUMN expires_at TO hidden").await;
-    let (catalogue, stores) = (&world.state.control_plane, &world.state.stores);
-    catalogue.sweep_global(stores, &world.deletion_clock()).await.unwrap_err();
+    world.services.upkeep.sweep_global(&world.deletion_clock()).await.unwrap_err();
     assert_eq!(world.count(DENIALS).await, 0);
     let due = async || {
-        let due = stores.pools().global().unwrap().due_sweeps(None).await.unwrap();
+        let due = world.state.stores.pools().global().unwrap().due_sweeps(None).await.unwrap();
         due.iter().map(|sweep| sweep.kind).collect::<Vec<_>>()
     };
     assert_eq!(due().await, ["overlaps", "known_devices"]);
     world.sql("ALTER TABLE refresh_tokens RENAME COLUMN hidden TO overlap_until").await;
     world.sql("ALTER TABLE known_devices RENAME COLUMN hidden TO expires_at").await;
-    catalogue.sweep_global(stores, &world.deletion_clock()).await.unwrap();
+    world.services.upkeep.sweep_global(&world.deletion_clock()).await.unwrap();
     assert!(due().await.is_empty());
     world.end().await;
 }
@@ -235,7 +231,7 @@ async fn a_sweep_that_fails_keeps_no_other_from_running() {
 async fn a_clock_that_was_set_back_puts_nothing_off() {
     let world = World::new().await;
     let global = world.state.stores.pools().global().unwrap();
-    world.state.control_plane.sweep_global(&world.state.stores, &world.deletion_clock()).await.unwrap();
+    world.services.upkeep.sweep_global(&world.deletion_clock()).await.unwrap();
     assert!(global.due_sweeps(None).await.unwrap().is_empty());
     world.sql("UPDATE jobs SET next_at = clock_timestamp() + interval '50 minutes'").await;
     assert!(global.due_sweeps(None).await.unwrap().is_empty());

@@ -158,7 +158,7 @@ impl World {
 
     pub(crate) async fn create_tenants(&self) {
         self.wait_for_leader().await;
-        self.state.control_plane.tend_keys(self.clock.now()).await.unwrap();
+        self.state.keys.tend_keys(self.clock.now()).await.unwrap();
         for tenant in ["acme", "local"] {
             self.put_tenant(tenant, json!({})).await;
             self.put_client(tenant, "web", json!({"scopes": ["openid", "profile", "email"]})).await;
@@ -171,8 +171,7 @@ impl World {
             self.wait_for_newest_format().await;
         }
         let input: TenantInput = serde_json::from_value(patch).unwrap();
-        let (catalogue, stores) = (&self.state.control_plane, &self.state.stores);
-        Box::pin(catalogue.put_tenant(&context(), &slug(tenant), input, stores)).await.unwrap();
+        Box::pin(self.state.control_plane.put_tenant(&context(), &slug(tenant), input)).await.unwrap();
     }
 
     /// Gives a tenant its own domain, and returns the URL.
@@ -185,8 +184,7 @@ impl World {
     pub(crate) async fn put_client(&self, tenant: &str, client: &str, patch: Value) {
         let patch: ClientPatch = serde_json::from_value(patch).unwrap();
         let client = ClientId::parse(client).unwrap();
-        let (catalogue, stores) = (&self.state.control_plane, &self.state.stores);
-        Box::pin(catalogue.put_client(&context(), &slug(tenant), &client, patch, None, stores))
+        Box::pin(self.state.control_plane.put_client(&context(), &slug(tenant), &client, patch, None))
             .await
             .unwrap();
     }

@@ -5,7 +5,6 @@ use hellojohn_api::operations::changes::{ChangeFilter, GetChange, ListChanges, R
 use hellojohn_control::Slug;
 use hellojohn_domain::control_plane::change_id::{ChangeId, InvalidChangeId};
 use hellojohn_service::control_plane::ControlPlaneService;
-use hellojohn_service::user_store::UserStores;
 use hellojohn_service::{Code, WriteContext};
 use hellojohn_store::pg::audit::control_plane::ChangeQuery;
 
@@ -31,7 +30,6 @@ impl PathParam for ChangeId {
 async fn list(
     ReadView(view): ReadView,
     State(control_plane): State<ControlPlaneService>,
-    State(stores): State<UserStores>,
     Caller(caller): Caller,
     Query(filter): Query<ChangeFilter>,
     page: Page,
@@ -46,9 +44,8 @@ async fn list(
         before: page.after(str::parse)?,
         ..ChangeQuery::default()
     };
-    let changes = control_plane.changes(&caller.rights, query, page.limit + 1, &stores).await?;
-    let undone =
-        control_plane.undone_changes(changes.last().map_or(u64::MAX, |oldest| oldest.seq), &stores).await?;
+    let changes = control_plane.changes(&caller.rights, query, page.limit + 1).await?;
+    let undone = control_plane.undone_changes(changes.last().map_or(u64::MAX, |oldest| oldest.seq)).await?;
     let items = changes.into_iter().map(|change| ShownChange::marked(change, &undone)).collect();
     Ok(AdminAnswer::list(view.applied_index(), page.answer(items, |item: &ShownChange| &item.id)))
 }
@@ -56,21 +53,19 @@ async fn list(
 async fn get(
     ReadView(view): ReadView,
     State(control_plane): State<ControlPlaneService>,
-    State(stores): State<UserStores>,
     Caller(caller): Caller,
     Segment(id): Segment<ChangeId>,
 ) -> ApiResult<AdminAnswer<ShownChange>> {
-    let change = control_plane.find_change(&caller.rights, id, &stores).await?;
-    let undone = control_plane.undone_changes(change.seq, &stores).await?;
+    let change = control_plane.find_change(&caller.rights, id).await?;
+    let undone = control_plane.undone_changes(change.seq).await?;
     Ok(AdminAnswer::list(view.applied_index(), ShownChange::marked(change, &undone)))
 }
 
 async fn revert(
     State(control_plane): State<ControlPlaneService>,
-    State(stores): State<UserStores>,
     Segment(id): Segment<ChangeId>,
     Extracted(context): Extracted<WriteContext>,
 ) -> ApiResult<AdminAnswer<ShownChange>> {
-    let (change, index) = control_plane.revert(&context, id, &stores).await?;
+    let (change, index) = control_plane.revert(&context, id).await?;
     Ok(AdminAnswer::list(index, change.into()))
 }

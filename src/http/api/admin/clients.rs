@@ -16,7 +16,6 @@ use hellojohn_control::documents::Client;
 use hellojohn_control::{ClientId, Slug};
 use hellojohn_service::audit::Administrator;
 use hellojohn_service::control_plane::{ControlPlaneService, StoredClient};
-use hellojohn_service::user_store::UserStores;
 use hellojohn_service::{Code, Error, WriteCondition, WriteContext};
 
 use super::answer::{AdminAnswer, deletion_answer};
@@ -87,19 +86,17 @@ async fn get(
 
 async fn put(
     State(control_plane): State<ControlPlaneService>,
-    State(stores): State<UserStores>,
     Segment(slug): Segment<Slug>,
     Segment(client_id): Segment<ClientId>,
     Extracted(context): Extracted<WriteContext>,
     JsonBody(body): JsonBody<Object>,
 ) -> ApiResult<AdminAnswer<ShownClient>> {
     let (patch, secret) = body::client(body, &client_id)?;
-    Ok(shown(Box::pin(control_plane.put_client(&context, &slug, &client_id, patch, secret, &stores)).await?))
+    Ok(shown(Box::pin(control_plane.put_client(&context, &slug, &client_id, patch, secret)).await?))
 }
 
 async fn delete(
     State(control_plane): State<ControlPlaneService>,
-    State(stores): State<UserStores>,
     Segment(slug): Segment<Slug>,
     Segment(client_id): Segment<ClientId>,
     Query(how): Query<DeleteClientQuery>,
@@ -111,20 +108,19 @@ async fn delete(
             let detail = "?soft=true takes no Idempotency-Key; it may be repeated as it is";
             return Err(Error::bad_input(Code::InvalidHeader, detail).into());
         }
-        control_plane.revoke_client_tokens(&by, &slug, &client_id, context.precondition, &stores).await?;
+        control_plane.revoke_client_tokens(&by, &slug, &client_id, context.precondition).await?;
         return Ok(revoked(&control_plane));
     }
-    Ok(deletion_answer(&control_plane.delete_client(&context, &slug, &client_id, &stores).await?))
+    Ok(deletion_answer(&control_plane.delete_client(&context, &slug, &client_id).await?))
 }
 
 async fn revoke(
     State(control_plane): State<ControlPlaneService>,
-    State(stores): State<UserStores>,
     Segment(slug): Segment<Slug>,
     Segment(client_id): Segment<ClientId>,
     Extracted(by): Extracted<Administrator>,
 ) -> ApiResult<Response> {
-    control_plane.revoke_client_tokens(&by, &slug, &client_id, WriteCondition::None, &stores).await?;
+    control_plane.revoke_client_tokens(&by, &slug, &client_id, WriteCondition::None).await?;
     Ok(revoked(&control_plane))
 }
 
@@ -151,23 +147,21 @@ async fn rotate_secret(
 
 async fn used_uris(
     State(control_plane): State<ControlPlaneService>,
-    State(stores): State<UserStores>,
     Caller(caller): Caller,
     Segment(slug): Segment<Slug>,
     Segment(client_id): Segment<ClientId>,
 ) -> ApiResult<Json<UsedUris>> {
-    Ok(Json(control_plane.used_uris(&caller.rights, &slug, &client_id, &stores).await?))
+    Ok(Json(control_plane.used_uris(&caller.rights, &slug, &client_id).await?))
 }
 
 async fn adopt_used_uris(
     State(control_plane): State<ControlPlaneService>,
-    State(stores): State<UserStores>,
     Segment(slug): Segment<Slug>,
     Segment(client_id): Segment<ClientId>,
     Extracted(context): Extracted<WriteContext>,
     OptionalJsonBody(chosen): OptionalJsonBody<ChosenUris>,
 ) -> ApiResult<AdminAnswer<ShownClient>> {
-    Ok(shown(Box::pin(control_plane.adopt_used_uris(&context, &slug, &client_id, chosen, &stores)).await?))
+    Ok(shown(Box::pin(control_plane.adopt_used_uris(&context, &slug, &client_id, chosen)).await?))
 }
 
 fn shown(put: StoredClient) -> AdminAnswer<ShownClient> {

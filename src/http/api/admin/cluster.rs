@@ -11,7 +11,7 @@ use hellojohn_api::operations::cluster::{
 use hellojohn_cluster::{Handover, MemberStatus};
 use hellojohn_config::sections::cluster::NodeName;
 use hellojohn_service::audit::Administrator;
-use hellojohn_service::control_plane::ControlPlaneService;
+use hellojohn_service::control_plane::ClusterService;
 use hellojohn_service::user_store::UserStores;
 use hellojohn_service::{Code, Error, WriteContext};
 use hellojohn_store::failover::DatabaseWatch;
@@ -36,10 +36,10 @@ pub(super) fn surface() -> Surface<AppState> {
 
 async fn get(
     ReadView(_): ReadView,
-    State(control_plane): State<ControlPlaneService>,
+    State(cluster): State<ClusterService>,
     State(stores): State<UserStores>,
 ) -> ApiResult<AdminAnswer<ClusterResponse>> {
-    let plane = control_plane.plane().clone();
+    let plane = cluster.plane.clone();
     let status = plane.node().status().await;
     let hashed = {
         let plane = plane.clone();
@@ -47,7 +47,7 @@ async fn get(
         tokio::task::spawn_blocking(move || plane.node().state_hash()).await.map_err(Error::internal)?
     };
     let (applied_index, state_hash) = hashed.map_err(Error::internal)?;
-    let cluster = ClusterResponse {
+    let response = ClusterResponse {
         cluster_id: status.cluster_id,
         node_id: status.node_id,
         leader_id: status.leader_id,
@@ -63,7 +63,7 @@ async fn get(
             .filter(|watch| watch.outage().is_none())
             .and_then(DatabaseWatch::servers),
     };
-    Ok(AdminAnswer::list(applied_index, cluster))
+    Ok(AdminAnswer::list(applied_index, response))
 }
 
 impl PathParam for NodeName {
@@ -75,32 +75,32 @@ impl PathParam for NodeName {
 }
 
 async fn add(
-    State(control_plane): State<ControlPlaneService>,
+    State(cluster): State<ClusterService>,
     Extracted(context): Extracted<WriteContext>,
     JsonBody(body): JsonBody<NewMember>,
 ) -> ApiResult<AdminAnswer<Option<ClusterMember>>> {
     let name = NodeName::parse(&body.name)
         .ok_or_else(|| Error::invalid_field("name", "invalid", "must be the NODE_ID of a node"))?;
-    let settled = control_plane.add_member(&context, name.as_str()).await?;
+    let settled = cluster.add_member(&context, name.as_str()).await?;
     Ok(AdminAnswer::list(settled.index, settled.member.map(describe_member)).created(settled.created))
 }
 
 async fn promote(
-    State(control_plane): State<ControlPlaneService>,
+    State(cluster): State<ClusterService>,
     Segment(name): Segment<NodeName>,
     Extracted(context): Extracted<WriteContext>,
 ) -> ApiResult<AdminAnswer<Option<ClusterMember>>> {
-    let settled = control_plane.promote_member(&context, name.as_str()).await?;
+    let settled = cluster.promote_member(&context, name.as_str()).await?;
     Ok(AdminAnswer::list(settled.index, settled.member.map(describe_member)))
 }
 
 /// 204 when the member has left; 200 with its status while the change is not complete.
 async fn remove(
-    State(control_plane): State<ControlPlaneService>,
+    State(cluster): State<ClusterService>,
     Segment(name): Segment<NodeName>,
     Extracted(context): Extracted<WriteContext>,
 ) -> ApiResult<TypedResponse<Option<ClusterMember>>> {
-    let settled = control_plane.remove_member(&context, name.as_str()).await?;
+    let settled = cluster.remove_member(&context, name.as_str()).await?;
     let mut response = match settled.member {
         Some(member) => TypedResponse::json(StatusCode::OK, &Some(describe_member(member))),
         None => TypedResponse::other(StatusCode::NO_CONTENT),
@@ -125,15 +125,15 @@ fn describe_member(member: MemberStatus) -> ClusterMember {
 
 /// Raises the format. After that, the previous release can no longer read the state.
 async fn raise_format(
-    State(control_plane): State<ControlPlaneService>,
+    State(cluster): State<ClusterService>,
     Extracted(context): Extracted<WriteContext>,
 ) -> ApiResult<AdminAnswer<RaisedFormat>> {
-    let raised = control_plane.raise_format(&context).await?;
+    let raised = cluster.raise_format(&context).await?;
     Ok(AdminAnswer::list(raised.index, RaisedFormat { format: raised.format }))
 }
 
 async fn step_down(
-    State(control_plane): State<ControlPlaneService>,
+    State(cluster): State<ClusterService>,
     State(stores): State<UserStores>,
     Extracted(by): Extracted<Administrator>,
     Extracted(context): Extracted<WriteContext>,
@@ -144,16 +144,12 @@ async fn step_down(
         return Err(Error::bad_input(Code::InvalidHeader, detail).into());
     }
     let to = body.to.as_deref();
-    let obstacle = match to.filter(|to| *to != control_plane.plane().node().name()) {
-        Some(to) => successor::obstacle(control_plane.plane(), to, !database_works(&stores).await).await,
+    let obstacle = match to.filter(|to| *to != cluster.plane.node().name()) {
+        Some(to) => successor::obstacle(&cluster.plane, to, !database_works(&stores).await).await,
         None => None,
     };
-    let Handover { leader, term, gap_ms } =
-        control_plane.hand_over(&context, &by, &stores, to, obstacle).await?;
-    Ok(AdminAnswer::list(
-        control_plane.plane().view().applied_index(),
-        StepDownResponse { leader, term, gap_ms },
-    ))
+    let Handover { leader, term, gap_ms } = cluster.hand_over(&context, &by, to, obstacle).await?;
+    Ok(AdminAnswer::list(cluster.plane.view().applied_index(), StepDownResponse { leader, term, gap_ms }))
 }
 
 /// Whether users can log in through this node's global database, if it has one.

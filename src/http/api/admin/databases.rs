@@ -13,8 +13,7 @@ use hellojohn_api::operations::databases::{
 use hellojohn_control::Slug;
 use hellojohn_service::WriteContext;
 use hellojohn_service::audit::Administrator;
-use hellojohn_service::control_plane::ControlPlaneService;
-use hellojohn_service::user_store::UserStores;
+use hellojohn_service::databases::DatabaseService;
 
 use super::answer::AdminAnswer;
 use crate::api::health::HealthState;
@@ -41,22 +40,17 @@ pub(super) fn surface() -> Surface<AppState> {
 
 async fn list(
     ReadView(view): ReadView,
-    State(control_plane): State<ControlPlaneService>,
-    State(stores): State<UserStores>,
+    State(databases): State<DatabaseService>,
 ) -> ApiResult<AdminAnswer<KnownDatabases>> {
-    Ok(AdminAnswer::list(
-        view.applied_index(),
-        KnownDatabases { items: control_plane.known_databases(&view, &stores) },
-    ))
+    Ok(AdminAnswer::list(view.applied_index(), KnownDatabases { items: databases.known_databases(&view) }))
 }
 
 async fn accept(
-    State(control_plane): State<ControlPlaneService>,
-    State(stores): State<UserStores>,
+    State(databases): State<DatabaseService>,
     Extracted(context): Extracted<WriteContext>,
     JsonBody(body): JsonBody<DatabaseChoice>,
 ) -> ApiResult<AdminAnswer<KnownDatabase>> {
-    let (database, index) = Box::pin(control_plane.accept_database(&context, body, &stores)).await?;
+    let (database, index) = Box::pin(databases.accept_database(&context, body)).await?;
     Ok(AdminAnswer::list(index, database))
 }
 
@@ -77,31 +71,30 @@ async fn decide_lost_time(
 
 async fn move_status(
     ReadView(view): ReadView,
-    State(control_plane): State<ControlPlaneService>,
+    State(databases): State<DatabaseService>,
     Segment(slug): Segment<Slug>,
 ) -> ApiResult<AdminAnswer<MoveStatus>> {
-    Ok(AdminAnswer::list(view.applied_index(), control_plane.move_status(&slug)?))
+    Ok(AdminAnswer::list(view.applied_index(), databases.move_status(&slug)?))
 }
 
 async fn begin_move(
-    State(control_plane): State<ControlPlaneService>,
-    State(stores): State<UserStores>,
+    State(databases): State<DatabaseService>,
     Segment(slug): Segment<Slug>,
     Extracted(context): Extracted<WriteContext>,
     JsonBody(body): JsonBody<MoveTarget>,
 ) -> ApiResult<AdminAnswer<MoveStatus>> {
-    let index = Box::pin(control_plane.begin_move(&context, &slug, body.dsn, &stores)).await?;
-    Ok(AdminAnswer::list(index, control_plane.move_status(&slug)?))
+    let index = Box::pin(databases.begin_move(&context, &slug, body.dsn)).await?;
+    Ok(AdminAnswer::list(index, databases.move_status(&slug)?))
 }
 
 async fn cancel_move(
-    State(control_plane): State<ControlPlaneService>,
+    State(databases): State<DatabaseService>,
     Segment(slug): Segment<Slug>,
     Query(query): Query<CancelMoveQuery>,
     Extracted(context): Extracted<WriteContext>,
 ) -> ApiResult<AdminAnswer<MoveStatus>> {
-    let index = control_plane.cancel_move(&context, &slug, query.force.as_deref() == Some("1")).await?;
-    Ok(AdminAnswer::list(index, control_plane.move_status(&slug)?))
+    let index = databases.cancel_move(&context, &slug, query.force.as_deref() == Some("1")).await?;
+    Ok(AdminAnswer::list(index, databases.move_status(&slug)?))
 }
 
 /// Raises the limit for the extractor of the body, which runs after it.
@@ -118,13 +111,12 @@ impl FromRequestParts<AppState> for TenantSizedBody {
 }
 
 async fn restore(
-    State(control_plane): State<ControlPlaneService>,
-    State(stores): State<UserStores>,
+    State(databases): State<DatabaseService>,
     Segment(slug): Segment<Slug>,
     Extracted(context): Extracted<WriteContext>,
     _: TenantSizedBody,
     JsonBody(body): JsonBody<TenantRestore>,
 ) -> ApiResult<AdminAnswer<RestoredTenant>> {
-    let (restored, index) = Box::pin(control_plane.restore_tenant(&context, &slug, body, &stores)).await?;
+    let (restored, index) = Box::pin(databases.restore_tenant(&context, &slug, body)).await?;
     Ok(AdminAnswer::list(index, restored))
 }

@@ -11,7 +11,6 @@ use hellojohn_domain::control_plane::tenant_files::TenantFiles;
 use hellojohn_service::WriteContext;
 use hellojohn_service::audit::Administrator;
 use hellojohn_service::control_plane::ControlPlaneService;
-use hellojohn_service::user_store::UserStores;
 
 use super::answer::AdminAnswer;
 use crate::server::extract::{Caller, Extracted, JsonBody, Segment};
@@ -29,34 +28,31 @@ pub(super) fn surface() -> Surface<AppState> {
 async fn export(
     ReadView(view): ReadView,
     State(control_plane): State<ControlPlaneService>,
-    State(stores): State<UserStores>,
     Caller(caller): Caller,
     Segment(slug): Segment<Slug>,
 ) -> ApiResult<AdminAnswer<TenantFiles>> {
-    let files = control_plane.export_files(&caller.rights, &view, &slug, &stores).await?;
+    let files = control_plane.export_files(&caller.rights, &view, &slug).await?;
     Ok(AdminAnswer::list(view.applied_index(), files))
 }
 
 async fn plan(
     ReadView(view): ReadView,
     State(control_plane): State<ControlPlaneService>,
-    State(stores): State<UserStores>,
     Caller(caller): Caller,
     JsonBody(body): JsonBody<PlanRequest>,
 ) -> ApiResult<AdminAnswer<TenantPlans>> {
-    let items = control_plane.plan_files(&caller, body.tenants, body.prune, &stores).await?;
+    let items = control_plane.plan_files(&caller, body.tenants, body.prune).await?;
     Ok(AdminAnswer::list(view.applied_index(), TenantPlans { items }))
 }
 
 async fn apply(
     State(control_plane): State<ControlPlaneService>,
-    State(stores): State<UserStores>,
     Segment(slug): Segment<Slug>,
     Extracted(by): Extracted<Administrator>,
     Extracted(context): Extracted<WriteContext>,
     JsonBody(body): JsonBody<ApplyRequest>,
 ) -> ApiResult<Response> {
-    let index = control_plane.apply_files(&context, &by, &slug, body, &stores).await?;
+    let index = control_plane.apply_files(&context, &by, &slug, body).await?;
     let mut response = StatusCode::NO_CONTENT.into_response();
     set_applied(response.headers_mut(), index);
     Ok(response)

@@ -15,7 +15,6 @@ use hellojohn_service::audit::Administrator;
 use hellojohn_service::control_plane::ControlPlaneService;
 use hellojohn_service::roles::{NameChanges, RoleService};
 use hellojohn_service::upkeep::{DeletedDocument, TokenCleanup};
-use hellojohn_service::user_store::UserStores;
 use hellojohn_service::{Code, WriteContext};
 use hellojohn_store::pg::roles::holders::RoleHolder;
 
@@ -76,37 +75,34 @@ async fn get(
 
 async fn put(
     State(control_plane): State<ControlPlaneService>,
-    State(stores): State<UserStores>,
     Segment(slug): Segment<Slug>,
     Segment(GroupName(name)): Segment<GroupName>,
     Extracted(context): Extracted<WriteContext>,
     JsonBody(body): JsonBody<Object>,
 ) -> ApiResult<AdminAnswer<NamedGroup>> {
     let patch = Patch::Set(body::group(body, name.as_str())?);
-    let (tenant, created, index) = control_plane.write_group(&context, &slug, &name, patch, &stores).await?;
+    let (tenant, created, index) = control_plane.write_group(&context, &slug, &name, patch).await?;
     Ok(answer(index, &tenant, name)?.created(created))
 }
 
 async fn delete(
     State(control_plane): State<ControlPlaneService>,
-    State(stores): State<UserStores>,
     Segment(slug): Segment<Slug>,
     Segment(GroupName(name)): Segment<GroupName>,
     Extracted(context): Extracted<WriteContext>,
 ) -> ApiResult<Response> {
-    let (.., index) = control_plane.write_group(&context, &slug, &name, Patch::Clear, &stores).await?;
+    let (.., index) = control_plane.write_group(&context, &slug, &name, Patch::Clear).await?;
     Ok(deletion_answer(&DeletedDocument { index, cleanup: TokenCleanup::Done }))
 }
 
 async fn rename(
     State(control_plane): State<ControlPlaneService>,
-    State(stores): State<UserStores>,
     Segment(slug): Segment<Slug>,
     Segment(GroupName(old)): Segment<GroupName>,
     Extracted(context): Extracted<WriteContext>,
     JsonBody(GroupRename { name }): JsonBody<GroupRename>,
 ) -> ApiResult<AdminAnswer<NamedGroup>> {
-    let (tenant, index) = control_plane.rename_group(&context, &slug, [&old, &name], &stores).await?;
+    let (tenant, index) = control_plane.rename_group(&context, &slug, [&old, &name]).await?;
     answer(index, &tenant, name)
 }
 

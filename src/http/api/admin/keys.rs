@@ -7,7 +7,7 @@ use hellojohn_api::operations::keys::{
 };
 use hellojohn_control::documents::KeySet;
 use hellojohn_control::{Slug, View};
-use hellojohn_service::control_plane::{ControlPlaneService, FinishedRotation};
+use hellojohn_service::control_plane::{FinishedRotation, KeyService};
 use hellojohn_service::{Code, Error, WriteContext};
 
 use super::answer::AdminAnswer;
@@ -46,49 +46,47 @@ fn list(view: &View, set: &KeySet) -> ApiResult<AdminAnswer<SigningKeyPage>> {
 }
 
 async fn rotate_tenant(
-    State(control_plane): State<ControlPlaneService>,
+    State(keys): State<KeyService>,
     Segment(slug): Segment<Slug>,
     Extracted(context): Extracted<WriteContext>,
     OptionalJsonBody(wanted): OptionalJsonBody<RotationOptions>,
 ) -> ApiResult<AdminAnswer<RotatedKey>> {
-    Ok(show_rotation(&control_plane.rotate_keys(&context, KeySet::Tenant(slug), wanted).await?))
+    Ok(show_rotation(&keys.rotate_keys(&context, KeySet::Tenant(slug), wanted).await?))
 }
 
 async fn rotate_global(
-    State(control_plane): State<ControlPlaneService>,
+    State(keys): State<KeyService>,
     Extracted(context): Extracted<WriteContext>,
     OptionalJsonBody(wanted): OptionalJsonBody<RotationOptions>,
 ) -> ApiResult<AdminAnswer<RotatedKey>> {
-    Ok(show_rotation(&control_plane.rotate_keys(&context, KeySet::Global, wanted).await?))
+    Ok(show_rotation(&keys.rotate_keys(&context, KeySet::Global, wanted).await?))
 }
 
 async fn import_tenant(
-    State(control_plane): State<ControlPlaneService>,
+    State(keys): State<KeyService>,
     Segment(slug): Segment<Slug>,
     Extracted(context): Extracted<WriteContext>,
     JsonBody(body): JsonBody<KeyImport>,
 ) -> ApiResult<AdminAnswer<RotatedKey>> {
-    import(&control_plane, &context, KeySet::Tenant(slug), &body).await
+    import(&keys, &context, KeySet::Tenant(slug), &body).await
 }
 
 async fn import_global(
-    State(control_plane): State<ControlPlaneService>,
+    State(keys): State<KeyService>,
     Extracted(context): Extracted<WriteContext>,
     JsonBody(body): JsonBody<KeyImport>,
 ) -> ApiResult<AdminAnswer<RotatedKey>> {
-    import(&control_plane, &context, KeySet::Global, &body).await
+    import(&keys, &context, KeySet::Global, &body).await
 }
 
 async fn import(
-    control_plane: &ControlPlaneService,
+    keys: &KeyService,
     context: &WriteContext,
     set: KeySet,
     body: &KeyImport,
 ) -> ApiResult<AdminAnswer<RotatedKey>> {
     let rotation = RotationOptions { grace_seconds: body.grace_seconds, ..RotationOptions::default() };
-    Ok(show_rotation(
-        &control_plane.import_key(context, set, &body.key, body.kid.as_deref(), rotation).await?,
-    ))
+    Ok(show_rotation(&keys.import_key(context, set, &body.key, body.kid.as_deref(), rotation).await?))
 }
 
 fn show_rotation(rotated: &FinishedRotation) -> AdminAnswer<RotatedKey> {

@@ -3,8 +3,7 @@
 use axum::extract::State;
 use hellojohn_api::operations::keys::{ResealRequest, ResealSecrets, ResealStep};
 use hellojohn_service::WriteContext;
-use hellojohn_service::control_plane::ControlPlaneService;
-use hellojohn_service::user_store::UserStores;
+use hellojohn_service::control_plane::KeyService;
 
 use super::answer::AdminAnswer;
 use crate::server::extract::{Extracted, OptionalJsonBody};
@@ -16,11 +15,10 @@ pub(super) fn surface() -> Surface<AppState> {
 }
 
 async fn step(
-    State(control_plane): State<ControlPlaneService>,
-    State(stores): State<UserStores>,
+    State(keys): State<KeyService>,
     Extracted(context): Extracted<WriteContext>,
     OptionalJsonBody(request): OptionalJsonBody<ResealRequest>,
 ) -> ApiResult<AdminAnswer<ResealStep>> {
-    let step = control_plane.reseal(&context, &stores, &request).await?;
-    Ok(AdminAnswer::list(control_plane.plane().view().applied_index(), step))
+    let step = keys.reseal(&context, &request).await?;
+    Ok(AdminAnswer::list(keys.plane.view().applied_index(), step))
 }

@@ -6,7 +6,6 @@ use hellojohn_control::Slug;
 use hellojohn_control::documents::Scope;
 use hellojohn_service::WriteContext;
 use hellojohn_service::control_plane::ControlPlaneService;
-use hellojohn_service::user_store::UserStores;
 
 use super::answer::AdminAnswer;
 use crate::server::extract::{Caller, Extracted, JsonBody, Query, Segment};
@@ -30,14 +29,13 @@ async fn get(
 
 async fn put(
     State(control_plane): State<ControlPlaneService>,
-    State(stores): State<UserStores>,
     Segment(slug): Segment<Slug>,
     Query(query): Query<PutScopesQuery>,
     Extracted(context): Extracted<WriteContext>,
     JsonBody(body): JsonBody<PutScopesBody>,
 ) -> ApiResult<AdminAnswer<ScopesBody>> {
     let scopes = body.scopes.into_iter().map(Scope::from).collect();
-    let (stored, index) = control_plane.put_scopes(&context, &slug, scopes, query.mode, &stores).await?;
+    let (stored, index) = control_plane.put_scopes(&context, &slug, scopes, query.mode).await?;
     let body = ScopesBody { scopes: stored.scopes.clone() };
     Ok(AdminAnswer::at(index, stored.revision, body))
 }

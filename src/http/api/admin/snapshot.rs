@@ -9,8 +9,7 @@ use axum::response::{IntoResponse, Response};
 use futures::stream;
 use hellojohn_api::operations::cluster::DownloadSnapshot;
 use hellojohn_service::audit::Administrator;
-use hellojohn_service::control_plane::{ControlPlaneService, SavedArchive};
-use hellojohn_service::user_store::UserStores;
+use hellojohn_service::control_plane::{ClusterService, SavedArchive};
 use hellojohn_tasks::TaskContext;
 use tokio::sync::mpsc;
 use tokio::time::timeout;
@@ -33,11 +32,10 @@ pub(super) fn surface() -> Surface<AppState> {
 }
 
 async fn save(
-    State(control_plane): State<ControlPlaneService>,
-    State(stores): State<UserStores>,
+    State(cluster): State<ClusterService>,
     Extracted(by): Extracted<Administrator>,
 ) -> ApiResult<Response> {
-    let saved = control_plane.save_archive(&by, &stores).await?;
+    let saved = cluster.save_archive(&by).await?;
     let (index, length) = (saved.index, saved.bytes.len());
     let mut response = Body::from_stream(sent(saved)).into_response();
     let headers = response.headers_mut();

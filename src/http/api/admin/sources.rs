@@ -12,7 +12,6 @@ use hellojohn_control::{OrganizationId, Slug};
 use hellojohn_service::audit::Administrator;
 use hellojohn_service::control_plane::ControlPlaneService;
 use hellojohn_service::upkeep::{DeletedDocument, TokenCleanup};
-use hellojohn_service::user_store::UserStores;
 use hellojohn_service::users::UserService;
 use hellojohn_service::{Code, Error, WriteContext};
 
@@ -98,7 +97,6 @@ async fn get(
 
 async fn put(
     State(control_plane): State<ControlPlaneService>,
-    State(stores): State<UserStores>,
     Segment(slug): Segment<Slug>,
     Segment(SourceKindSegment(field)): Segment<SourceKindSegment>,
     Segment(SourceSegment(name)): Segment<SourceSegment>,
@@ -107,21 +105,19 @@ async fn put(
 ) -> ApiResult<AdminAnswer<ShownSource>> {
     let input = body::source(body, &slug, field, &name)?;
     let (tenant, created, index) =
-        Box::pin(control_plane.put_source(&context, &slug, (field, name.as_str()), input, &stores)).await?;
+        Box::pin(control_plane.put_source(&context, &slug, field, name.as_str(), input)).await?;
     let source = shown(&tenant, field, &name).ok_or(Code::SourceNotFound)?;
     Ok(AdminAnswer::at(index, tenant.revision, source).created(created))
 }
 
 async fn delete(
     State(control_plane): State<ControlPlaneService>,
-    State(stores): State<UserStores>,
     Segment(slug): Segment<Slug>,
     Segment(SourceKindSegment(field)): Segment<SourceKindSegment>,
     Segment(SourceSegment(name)): Segment<SourceSegment>,
     Extracted(context): Extracted<WriteContext>,
 ) -> ApiResult<Response> {
-    let index =
-        Box::pin(control_plane.delete_source(&context, &slug, (field, name.as_str()), &stores)).await?;
+    let index = Box::pin(control_plane.delete_source(&context, &slug, field, name.as_str())).await?;
     Ok(deletion_answer(&DeletedDocument { index, cleanup: TokenCleanup::Done }))
 }
 

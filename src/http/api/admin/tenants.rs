@@ -80,22 +80,21 @@ async fn put(
     let input = body::tenant(body, &slug)?;
     if query.changes_clients() {
         let (tenant, index) =
-            Box::pin(control_plane.put_tenant_with_offers(&context, &slug, input, &query, &stores)).await?;
+            Box::pin(control_plane.put_tenant_with_offers(&context, &slug, input, &query)).await?;
         return Ok(AdminAnswer::at(index, tenant.revision, ShownTenant(tenant)));
     }
     if query.force.as_deref() != Some("1") && stores.new_database(&slug, &input).is_some() {
         control_plane.check_tenant(&context.principal.rights, &slug, input.clone())?;
         Box::pin(stores.check_database_change(&slug, &input)).await?;
     }
-    let (tenant, created, index) = control_plane.put_tenant(&context, &slug, input, &stores).await?;
+    let (tenant, created, index) = control_plane.put_tenant(&context, &slug, input).await?;
     Ok(AdminAnswer::at(index, tenant.revision, ShownTenant(tenant)).created(created))
 }
 
 async fn delete(
     State(control_plane): State<ControlPlaneService>,
-    State(stores): State<UserStores>,
     Segment(slug): Segment<Slug>,
     Extracted(context): Extracted<WriteContext>,
 ) -> ApiResult<Response> {
-    Ok(deletion_answer(&control_plane.delete_tenant(&context, &slug, &stores).await?))
+    Ok(deletion_answer(&control_plane.delete_tenant(&context, &slug).await?))
 }

@@ -7,7 +7,6 @@ use hellojohn_domain::roles::held_roles::service_roles;
 use hellojohn_domain::roles::role::Role;
 
 use crate::control_plane::ControlPlaneService;
-use crate::user_store::UserStores;
 use crate::{AdminRights, Error, Result, WriteContext};
 
 impl ControlPlaneService {
@@ -18,7 +17,6 @@ impl ControlPlaneService {
         context: &WriteContext,
         slug: &Slug,
         input: &TenantInput,
-        stores: &UserStores,
     ) -> Result<()> {
         let (author, ip) = (&context.principal, context.client_ip);
         let sets_rule = input.settings.as_set().is_some_and(|settings| !settings.require.is_keep());
@@ -34,7 +32,7 @@ impl ControlPlaneService {
         let user = author.session_id.as_ref().and_then(|_| author.subject.parse::<UserId>().ok());
         let is_concerned = match (user, view.tenant(slug)) {
             (Some(user), Some(entry)) if !rule.roles.is_empty() => {
-                let mut work = stores.read(&entry.tenant).await?;
+                let mut work = self.stores.read(&entry.tenant).await?;
                 let held = work.roles().held(user).await?;
                 let (roles, is_admin) =
                     (held.of_account(&tenant), author.rights == AdminRights::Installation);

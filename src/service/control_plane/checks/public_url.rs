@@ -49,7 +49,7 @@ impl ControlPlaneService {
     }
 
     pub(crate) fn base_url(&self, own: Option<&str>) -> Result<BaseUrl> {
-        let Some(own) = own else { return Ok(self.defaults.public_url.clone()) };
+        let Some(own) = own else { return Ok(self.public_url.clone()) };
         BaseUrl::parse(own).map_err(|_| {
             Error::invalid_field(
                 FIELD,
@@ -60,10 +60,10 @@ impl ControlPlaneService {
     }
 
     fn check_new_domain(&self, url: &BaseUrl, slug: &Slug, view: &View) -> Result<()> {
-        let installation = &self.defaults.public_url;
+        let installation = &self.public_url;
         let has_its_host =
             |ours: &str| Url::parse(ours).is_ok_and(|ours| ours.host_str() == url.url().host_str());
-        let (code, why) = if self.defaults.admin_tenants.contains(slug) {
+        let (code, why) = if self.admin_tenants.contains(slug) {
             ("admin_tenant", "a tenant of ADMIN_TENANTS uses the URL of the installation")
         } else if has_its_host(installation.as_str()) || has_its_host(view.global_issuer()) {
             (

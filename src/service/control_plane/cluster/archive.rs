@@ -6,9 +6,8 @@ use std::time::Duration;
 use hellojohn_tasks::TaskContext;
 use tokio::sync::OwnedSemaphorePermit;
 
+use super::ClusterService;
 use crate::audit::{AdminAction, AdminEvent, Administrator};
-use crate::control_plane::ControlPlaneService;
-use crate::user_store::UserStores;
 use crate::{Error, Result};
 
 /// When the caller may try again while another archive is being made.
@@ -25,15 +24,15 @@ pub struct SavedArchive {
     pub turn: OwnedSemaphorePermit,
 }
 
-impl ControlPlaneService {
+impl ClusterService {
     /// The state that this node has applied, as an archive. One at a time, because it is in memory as a whole.
     ///
     /// # Errors
     /// `busy` while another one is made or sent.
-    pub async fn save_archive(&self, by: &Administrator, stores: &UserStores) -> Result<SavedArchive> {
+    pub async fn save_archive(&self, by: &Administrator) -> Result<SavedArchive> {
         // The file has the sealed keys of every tenant, so each one is audited.
         let event = AdminEvent::of_node(by, AdminAction::SaveSnapshot, self.plane.node().name());
-        stores.audit_outcome(&event, self.saved().await).await
+        self.stores.audit_outcome(&event, self.saved().await).await
     }
 
     async fn saved(&self) -> Result<SavedArchive> {

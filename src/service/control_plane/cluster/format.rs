@@ -5,7 +5,8 @@ use std::collections::BTreeSet;
 
 use hellojohn_control::{Command, Outcome};
 
-use crate::control_plane::{ControlPlaneService, unexpected};
+use super::ClusterService;
+use crate::control_plane::unexpected;
 use crate::{Code, Error, Result, WriteContext};
 
 /// What the cluster writes.
@@ -17,7 +18,7 @@ pub struct ClusterFormat {
     pub index: u64,
 }
 
-impl ControlPlaneService {
+impl ClusterService {
     /// Raises the format to the newest one that every member knows. Without this, the leader does so after a day.
     ///
     /// # Errors
@@ -25,7 +26,7 @@ impl ControlPlaneService {
     /// the members have changed; and the cluster's refusals.
     pub async fn raise_format(&self, context: &WriteContext) -> Result<ClusterFormat> {
         let view = self.plane.view();
-        let command = if self.was_done(context) {
+        let command = if self.writer.was_done(context) {
             // A repeated request gets the first answer.
             Command::RaiseFormat { to: view.format(), seen: BTreeSet::new(), issuer: None }
         } else {
@@ -39,7 +40,8 @@ impl ControlPlaneService {
                 None => return Ok(ClusterFormat { format: view.format(), index: view.applied_index() }),
             }
         };
-        let written = self.write(context, command).await.map_err(|error| self.refused(error))?;
+        let written =
+            self.writer.write(context, command).await.map_err(|error| self.writer.refused(error))?;
         match written.outcome {
             Outcome::FormatRaised { format } => Ok(ClusterFormat { format, index: written.index }),
             other => Err(unexpected(&other)),

@@ -5,9 +5,9 @@ use std::time::Duration;
 use hellojohn_cluster::{Handover, HandoverError, MemberRefusal, MemberStatus, WriteOrigin};
 use hellojohn_control::{Command, Outcome, limits};
 
+use super::ClusterService;
 use crate::audit::{AdminAction, AdminEvent, Administrator};
-use crate::control_plane::{ControlPlaneService, unexpected};
-use crate::user_store::UserStores;
+use crate::control_plane::unexpected;
 use crate::{Code, Error, Result, WriteContext};
 
 /// How long the answer waits for a change to take effect.
@@ -24,13 +24,13 @@ pub struct MemberChange {
     pub member: Option<MemberStatus>,
 }
 
-impl ControlPlaneService {
+impl ClusterService {
     /// Adds a member of this name. It becomes a learner when it joins with an empty disk.
     ///
     /// # Errors
     /// `member_not_ready` while its address is not known everywhere, `limit_reached`, and the cluster's refusals.
     pub async fn add_member(&self, context: &WriteContext, name: &str) -> Result<MemberChange> {
-        if !self.was_done(context) {
+        if !self.writer.was_done(context) {
             self.plane.node().may_add(name).await.map_err(|why| refusal(&why))?;
         }
         self.change(context, name, Command::AddMember { name: name.to_owned() }).await
@@ -41,7 +41,7 @@ impl ControlPlaneService {
     /// # Errors
     /// `member_not_found`, `member_not_ready`, and the cluster's refusals.
     pub async fn promote_member(&self, context: &WriteContext, name: &str) -> Result<MemberChange> {
-        if !self.was_done(context) {
+        if !self.writer.was_done(context) {
             self.plane.node().may_promote(name).await.map_err(|why| refusal(&why))?;
         }
         self.change(context, name, Command::PromoteMember { name: name.to_owned() }).await
@@ -52,7 +52,7 @@ impl ControlPlaneService {
     /// # Errors
     /// `member_not_found`, `member_leads`, `quorum_at_risk`, and the cluster's refusals.
     pub async fn remove_member(&self, context: &WriteContext, name: &str) -> Result<MemberChange> {
-        if !self.was_done(context) {
+        if !self.writer.was_done(context) {
             self.plane.node().may_remove(name).await.map_err(|why| refusal(&why))?;
         }
         self.change(context, name, Command::RemoveMember { name: name.to_owned() }).await
@@ -76,7 +76,10 @@ impl ControlPlaneService {
                 Err(why) => return Err(refusal(&why)),
             };
             let adds = matches!(command, Command::AddMember { .. });
-            self.propose(&WriteOrigin::system("job-members"), command).await.map_err(|e| self.refused(e))?;
+            self.writer
+                .propose(&WriteOrigin::system("job-members"), command)
+                .await
+                .map_err(|e| self.writer.refused(e))?;
             if !adds {
                 break;
             }
@@ -85,7 +88,7 @@ impl ControlPlaneService {
     }
 
     async fn change(&self, context: &WriteContext, name: &str, command: Command) -> Result<MemberChange> {
-        let written = self.write(context, command).await.map_err(|e| self.refused(e))?;
+        let written = self.writer.write(context, command).await.map_err(|e| self.writer.refused(e))?;
         let created = match written.outcome {
             Outcome::Member { created } => created,
             // A node that has the name now joined later.
@@ -112,7 +115,6 @@ impl ControlPlaneService {
         &self,
         _gated: &WriteContext,
         by: &Administrator,
-        stores: &UserStores,
         to: Option<&str>,
         obstacle: Option<String>,
     ) -> Result<Handover> {
@@ -124,14 +126,14 @@ impl ControlPlaneService {
         };
         let result = handed.map_err(|error| self.handover_failure(error));
         let event = AdminEvent::of_node(by, AdminAction::StepDown, to.unwrap_or_default());
-        stores.audit_outcome(&event, result).await
+        self.stores.audit_outcome(&event, result).await
     }
 
     fn handover_failure(&self, error: HandoverError) -> Error {
         match error {
-            HandoverError::NotLeader(error) => self.refused(error),
+            HandoverError::NotLeader(error) => self.writer.refused(error),
             HandoverError::NoSuccessor(why) => Error::new(Code::NoSuccessor).detail(why),
-            HandoverError::NotElected(why) => Error::no_leader(self.defaults.retry_after).detail(why),
+            HandoverError::NotElected(why) => Error::no_leader(self.writer.retry_after).detail(why),
         }
     }
 }

@@ -13,7 +13,6 @@ use super::permissions::replace_permissions;
 use crate::audit::Administrator;
 use crate::control_plane::clients::check_service_account_write;
 use crate::control_plane::{ControlPlaneService, unexpected};
-use crate::user_store::UserStores;
 use crate::{Code, Error, FieldError, Result, WriteContext};
 
 impl ControlPlaneService {
@@ -27,7 +26,6 @@ impl ControlPlaneService {
         by: &Administrator,
         slug: &Slug,
         request: ApplyRequest,
-        stores: &UserStores,
     ) -> Result<u64> {
         let ApplyRequest { files, prune, version, message, mark } = request;
         if message.as_ref().is_some_and(|text| text.chars().count() > limits::TEXT) {
@@ -37,11 +35,10 @@ impl ControlPlaneService {
                 format!("must have at most {} characters", limits::TEXT),
             ));
         }
-        let mut draft =
-            Box::pin(self.begin_draft(&context.principal.rights, slug, &files, prune, stores)).await?;
+        let mut draft = Box::pin(self.begin_draft(&context.principal.rights, slug, &files, prune)).await?;
         let hidden = Box::pin(self.hide_request_body(context, slug, bring_short_secret(&files))).await?;
         let context = hidden.as_deref().unwrap_or(context);
-        let permissions = if self.was_done(context) {
+        let permissions = if self.writer.was_done(context) {
             // The leader may have failed between the command and the permissions.
             draft.plan_permissions(&files.roles)?
         } else if version.is_some_and(|planned| planned != draft.plan.version) {
@@ -55,7 +52,7 @@ impl ControlPlaneService {
             draft.add_mark()?;
         }
         let (tenant, index) = Box::pin(draft.write(context, message)).await?;
-        Box::pin(replace_permissions(stores, by, &tenant, &permissions, prune, self.plane.now()))
+        Box::pin(replace_permissions(&self.stores, by, &tenant, &permissions, prune, self.plane.now()))
             .await
             .map_err(|error| {
                 let detail = format!(
@@ -95,27 +92,26 @@ impl TenantDraft<'_> {
         context: &WriteContext,
         message: Option<String>,
     ) -> Result<(Arc<Tenant>, u64)> {
-        let (control_plane, stores, slug) = (self.control_plane, self.stores, self.slug);
+        let (control_plane, slug) = (self.control_plane, self.slug);
         self.check_service_accounts(context)?;
         let (mut changes_methods, mut changes_access) = (false, false);
         if let Some(input) = &self.input {
-            Box::pin(stores.check_database_change(slug, input)).await?;
-            changes_methods = self.before.is_some()
-                && control_plane.prepare_tenant_write(context, slug, input, stores).await?;
+            Box::pin(control_plane.stores.check_database_change(slug, input)).await?;
+            changes_methods =
+                self.before.is_some() && control_plane.prepare_tenant_write(context, slug, input).await?;
         }
         for step in &self.steps {
             if let Command::PutClient { client_id, patch, .. } = step {
                 changes_access |=
-                    Box::pin(control_plane.prepare_client_opening(context, slug, client_id, patch, stores))
-                        .await?;
+                    Box::pin(control_plane.prepare_client_opening(context, slug, client_id, patch)).await?;
             }
         }
         self.check_room_for_records()?;
         let closed = self.closed_clients();
         let version = self.before.as_deref().map(TenantEntry::version);
         let command = Command::ApplyTenant { slug: slug.clone(), version, message, steps: self.steps };
-        let written = Box::pin(control_plane.write(context, command)).await.map_err(|error| {
-            let error = control_plane.refused(error);
+        let written = Box::pin(control_plane.writer.write(context, command)).await.map_err(|error| {
+            let error = control_plane.writer.refused(error);
             if error.code() == Code::PreconditionFailed { changed_since_plan(slug) } else { error }
         })?;
         let Outcome::Tenant { tenant, .. } = written.outcome else {
@@ -123,20 +119,21 @@ impl TenantDraft<'_> {
         };
         if self.input.is_some() {
             let before = self.before.as_ref().map(|entry| &*entry.tenant);
-            control_plane.finish_tenant_write(context, before, &tenant, changes_methods, stores).await;
+            control_plane.finish_tenant_write(context, before, &tenant, changes_methods).await;
         }
-        control_plane.finish_client_writes(context, slug, &closed, changes_access, stores).await;
+        control_plane.finish_client_writes(context, slug, &closed, changes_access).await;
         Ok((tenant, written.index))
     }
 
     /// A few large applies would push audit records out of their queue before the job has copied them.
     fn check_room_for_records(&self) -> Result<()> {
         let waiting = self.control_plane.plane.view().audit().len();
-        if self.stores.pools().global().is_none() || waiting + self.steps.len() < limits::AUDIT_RECORDS {
+        if self.control_plane.stores.pools().global().is_none()
+            || waiting + self.steps.len() < limits::AUDIT_RECORDS
+        {
             return Ok(());
         }
-        Err(Error::busy(self.control_plane.defaults.retry_after)
-            .detail("too many audit records wait for PostgreSQL; try again"))
+        Err(self.control_plane.writer.busy().detail("too many audit records wait for PostgreSQL; try again"))
     }
 
     /// The ids of the clients that the steps disable or delete.

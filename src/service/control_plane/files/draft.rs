@@ -19,7 +19,6 @@ use super::permissions::{permissions_digest, read_permissions};
 use crate::access::PREDICTION_TIME;
 use crate::control_plane::ControlPlaneService;
 use crate::error::refusals::from_reject;
-use crate::user_store::UserStores;
 use crate::{AdminRights, Code, Error, Payload, Principal, Result};
 
 /// Most problems of a tenant that are reported.
@@ -27,7 +26,6 @@ const MAX_PROBLEMS: usize = 1_000;
 
 pub(super) struct TenantDraft<'a> {
     pub(super) control_plane: &'a ControlPlaneService,
-    pub(super) stores: &'a UserStores,
     pub(super) rights: &'a AdminRights,
     pub(super) slug: &'a Slug,
     pub(super) prune: bool,
@@ -53,7 +51,6 @@ impl ControlPlaneService {
         caller: &Principal,
         tenants: BTreeMap<Slug, TenantFiles>,
         prune: bool,
-        stores: &UserStores,
     ) -> Result<Vec<TenantPlan>> {
         if tenants.len() > PLANS_PER_REQUEST {
             let why = format!("must have at most {PLANS_PER_REQUEST} tenants; send several requests");
@@ -61,7 +58,7 @@ impl ControlPlaneService {
         }
         let (mut plans, deadline) = (Vec::new(), Instant::now() + PREDICTION_TIME);
         for (slug, files) in tenants {
-            let mut draft = Box::pin(self.begin_draft(&caller.rights, &slug, &files, prune, stores)).await?;
+            let mut draft = Box::pin(self.begin_draft(&caller.rights, &slug, &files, prune)).await?;
             Box::pin(draft.add_files(files)).await?;
             Box::pin(draft.list_removed_groups()).await?;
             if let Some(before) = &draft.before
@@ -69,7 +66,8 @@ impl ControlPlaneService {
             {
                 let after = draft.entry()?;
                 let author = caller.account_in(before);
-                draft.plan.access = Some(self.access.predict(stores, before, &after, author, deadline).await);
+                draft.plan.access =
+                    Some(self.access.predict(&self.stores, before, &after, author, deadline).await);
             }
             plans.push(draft.plan);
         }
@@ -83,7 +81,6 @@ impl ControlPlaneService {
         slug: &'a Slug,
         files: &TenantFiles,
         prune: bool,
-        stores: &'a UserStores,
     ) -> Result<TenantDraft<'a>> {
         rights.check_tenant(slug)?;
         if self.plane.view().tenant(slug).is_none() {
@@ -97,7 +94,7 @@ impl ControlPlaneService {
         let before = view.tenant(slug).cloned();
         let permissions_before = match &before {
             Some(entry) if prune || !files.roles.is_empty() => {
-                read_permissions(stores, &entry.tenant).await?
+                read_permissions(&self.stores, &entry.tenant).await?
             }
             _ => RolePermissions::new(),
         };
@@ -115,7 +112,6 @@ impl ControlPlaneService {
         };
         Ok(TenantDraft {
             control_plane: self,
-            stores,
             rights,
             slug,
             prune,

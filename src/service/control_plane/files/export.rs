@@ -13,9 +13,10 @@ use serde_json::{Map, Value, json};
 use super::permissions::read_permissions;
 use super::scopes::default_scopes;
 use crate::control_plane::ControlPlaneService;
-use crate::control_plane::new_documents::{complete_client, complete_tenant, share_usernames};
+use crate::control_plane::new_documents::{
+    complete_client, complete_tenant, defaults_of_new_tenants, share_usernames,
+};
 use crate::saml::saml_url;
-use crate::user_store::UserStores;
 use crate::{AdminRights, Result};
 
 impl ControlPlaneService {
@@ -23,15 +24,9 @@ impl ControlPlaneService {
     ///
     /// # Errors
     /// `forbidden`, `tenant_not_found`, `storage_unavailable`, `tenant_db_error`.
-    pub async fn export_files(
-        &self,
-        rights: &AdminRights,
-        view: &View,
-        slug: &Slug,
-        stores: &UserStores,
-    ) -> Result<TenantFiles> {
+    pub async fn export_files(&self, rights: &AdminRights, view: &View, slug: &Slug) -> Result<TenantFiles> {
         let entry = rights.tenant(view, slug)?;
-        let roles = read_permissions(stores, &entry.tenant).await?;
+        let roles = read_permissions(&self.stores, &entry.tenant).await?;
         let defaults = default_scopes(!entry.tenant.settings.groups.is_empty()).scopes;
         let missing = defaults.iter().filter(|scope| !entry.scopes.contains(&scope.name));
         Ok(TenantFiles {
@@ -60,8 +55,8 @@ impl ControlPlaneService {
         let settings = &tenant.settings;
         let base = self.base_url(settings.public_url.as_deref())?;
         // `strict` is always written, because a new cluster would make the tenant `compatible`.
-        let usual =
-            Some(self.defaults_of_new_tenants(view)).filter(|usual| *usual == ClientDefaults::Compatible);
+        let usual = Some(defaults_of_new_tenants(view, self.client_defaults))
+            .filter(|usual| *usual == ClientDefaults::Compatible);
         let mut implied = json!({"clientDefaults": usual, "passkeys": {"rpId": base.url().host_str()}});
         let new = complete_tenant(TenantInput::default(), settings.client_defaults);
         if let Some(algs) = new.settings.as_set().and_then(|new| new.signing_algs.as_set()) {

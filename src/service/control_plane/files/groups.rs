@@ -46,7 +46,7 @@ impl TenantDraft<'_> {
             .collect();
         let added_group = if let [only] = added[..] { Some(only) } else { None };
         // The numbers only inform, so a plan does without them.
-        let mut work = self.stores.read(&before.tenant).await.ok();
+        let mut work = self.control_plane.stores.read(&before.tenant).await.ok();
         for name in removed {
             let members = match &mut work {
                 Some(work) => work.roles().count_members(name).await.ok(),

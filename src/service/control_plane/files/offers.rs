@@ -11,7 +11,6 @@ use hellojohn_domain::control_plane::tenant_files::TenantFiles;
 use super::draft::TenantDraft;
 use crate::control_plane::ControlPlaneService;
 use crate::control_plane::checks::tenant_admin_rules;
-use crate::user_store::UserStores;
 use crate::{AdminRights, Code, Error, Result, WriteContext};
 
 impl ControlPlaneService {
@@ -25,10 +24,9 @@ impl ControlPlaneService {
         slug: &Slug,
         input: TenantInput,
         offers: &PutTenantQuery,
-        stores: &UserStores,
     ) -> Result<(Arc<Tenant>, u64)> {
         let (rights, no_files) = (&context.principal.rights, TenantFiles::default());
-        let mut draft = Box::pin(self.begin_draft(rights, slug, &no_files, false, stores)).await?;
+        let mut draft = Box::pin(self.begin_draft(rights, slug, &no_files, false)).await?;
         if draft.before.is_none() {
             return Err(Code::TenantNotFound.into());
         }

@@ -137,7 +137,7 @@ impl TenantDraft<'_> {
                 "is the name of a deleted group; remove it here, or add it to settings.groups".to_owned()
             );
         }
-        if self.stores.has_no_database(tenant) {
+        if self.control_plane.stores.has_no_database(tenant) {
             return Err("needs a user database; set STORAGE_DSN on the nodes".to_owned());
         }
         let mut change = NameChanges { add: Vec::new(), remove: Vec::new() };

@@ -51,9 +51,7 @@ impl TenantDraft<'_> {
 
     pub(super) async fn delete_scopes(&mut self, staying: &ScopeCatalogue) -> Result<()> {
         if self.add_step(self.scopes_command(staying, ScopesMode::Replace))? {
-            self.control_plane
-                .check_unused(self.slug, &staying.scopes, ScopesMode::Replace, self.stores)
-                .await?;
+            self.control_plane.check_unused(self.slug, &staying.scopes, ScopesMode::Replace).await?;
         }
         Ok(())
     }

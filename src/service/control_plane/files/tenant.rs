@@ -15,7 +15,7 @@ use super::draft::TenantDraft;
 use super::groups::follow_renames;
 use crate::control_plane::checks::login_settings::check_passkey_domain;
 use crate::control_plane::checks::saml_settings::{generate_keys, metadata_bytes};
-use crate::control_plane::new_documents::{complete_tenant, or_default};
+use crate::control_plane::new_documents::{complete_tenant, defaults_of_new_tenants, or_default};
 use crate::control_plane::tenants::{wanted_algs, wants_path};
 use crate::error::refusals::from_seal_failure;
 use crate::request::long_work::parse_message;
@@ -59,7 +59,7 @@ impl TenantDraft<'_> {
         let check =
             parse_message(metadata_bytes(&input), || control_plane.checked_tenant_input(rights, slug, input));
         let mut input = Box::pin(check).await?;
-        Box::pin(check_passkey_domain(&input, current, self.stores)).await?;
+        Box::pin(check_passkey_domain(&input, current, &control_plane.stores)).await?;
         let mut new_keys = Vec::new();
         if self.is_applied {
             Box::pin(generate_keys(&mut input, slug, current, control_plane.plane.now())).await?;
@@ -102,7 +102,7 @@ impl TenantDraft<'_> {
                 or_default(settings.discovery_endpoints.clone(), || DiscoveryEndpoints::Tenant);
         }
         let defaults = current.map_or_else(
-            || self.control_plane.defaults_of_new_tenants(&self.view),
+            || defaults_of_new_tenants(&self.view, self.control_plane.client_defaults),
             |tenant| tenant.settings.client_defaults,
         );
         Ok(complete_tenant(input, defaults))

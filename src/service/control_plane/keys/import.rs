@@ -9,11 +9,11 @@ use hellojohn_control::documents::{KeySet, NewKey};
 use hellojohn_crypto::keys::{KeyImportError, UnsealedKey};
 use hellojohn_crypto::secret::SecretString;
 
-use crate::control_plane::{ControlPlaneService, FinishedRotation};
+use super::{FinishedRotation, KeyService};
 use crate::error::refusals;
 use crate::{Error, Result, WriteContext};
 
-impl ControlPlaneService {
+impl KeyService {
     /// Replaces the set's key of the same algorithm by this one.
     ///
     /// # Errors

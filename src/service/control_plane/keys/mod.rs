@@ -1,21 +1,37 @@
-//! Rotation of signing keys, and the leader's job that activates, retires and creates keys.
+//! Signing keys: their rotation and import, and the leader's job that activates, retires and creates them. Master keys: `reseal`.
+//!
+//! The leader encrypts a new signing key and publishes it as *next*. It waits until the nodes have the key, and then activates it.
+//! The old key is *retiring* until its grace period expires. If the leader fails in between, the job `keys` of the next
+//! leader continues.
+//!
+//! A node encrypts with its primary master keys, and also decrypts with its secondary keys. `reseal` encrypts the control plane
+//! and the databases anew, in short steps with a cursor. After the last step each node takes a snapshot, and then records the
+//! new fingerprints on its disk. Until then it does not start without the old keys.
+//!
+//! May use the writer and `user_store`. Must never use `ControlPlaneService`, which asks this service for the keys of tenants.
 
 mod import;
 mod reseal;
-pub(super) mod spare;
+mod spare;
 
+use std::ops::Deref;
 use std::sync::Arc;
 use std::time::Duration;
 
 use hellojohn_api::operations::keys::{ActivationTime, RotationOptions};
-use hellojohn_cluster::{AppliedWrite, ProposeError, WriteOrigin};
-use hellojohn_control::documents::{Activation, Alg, KeySet, NewKey, SigningKey};
+use hellojohn_cluster::{AppliedWrite, ControlPlane, ProposeError, Sealing, WriteOrigin};
+use hellojohn_control::documents::{Activation, Alg, ClientDefaults, KeySet, NewKey, SigningKey};
 use hellojohn_control::format::OIDC_FORMAT;
 use hellojohn_control::{Command, KeyRef, Outcome, Reject, Slug, Timestamp, View};
+use hellojohn_domain::runtime::opaque_arc::OpaqueArc;
+use tokio::sync::Semaphore;
 
 use self::import::check_in_no_other_set;
-use super::{ControlPlaneService, origin, unexpected};
+use self::spare::SpareKeys;
+use super::{ControlPlaneWriter, origin, unexpected};
 use crate::error::refusals;
+use crate::request::waiting_reads::WaitingReads;
+use crate::tokens::TokenLifetimes;
 use crate::user_store::UserStores;
 use crate::{Code, Error, Result, WriteContext};
 
@@ -43,7 +59,57 @@ const REPLACED_AT_ONCE_SECONDS: u32 = 60;
 /// How long a rotation, or the creation of a key, waits for the previous one.
 const TURN: Duration = Duration::from_secs(10);
 
-impl ControlPlaneService {
+/// What a [`KeyService`] is built from.
+#[derive(Debug)]
+pub struct KeyServiceParts {
+    /// The control plane, for reads.
+    pub plane: ControlPlane,
+    /// Proposes commands.
+    pub writer: ControlPlaneWriter,
+    /// Waits for the newest view.
+    pub waiting_reads: WaitingReads,
+    /// The master keys.
+    pub sealing: Sealing,
+    /// The user databases.
+    pub stores: UserStores,
+    /// `KEY_ROTATION_GRACE_SECONDS`, unless the request says otherwise.
+    pub grace_seconds: Option<u32>,
+    /// How long tokens live, and so the keys that verify them.
+    pub lifetimes: TokenLifetimes,
+    /// `CLIENT_DEFAULTS`.
+    pub client_defaults: Option<ClientDefaults>,
+}
+
+/// Signing keys and master keys. Cheap to clone.
+#[derive(Debug, Clone)]
+pub struct KeyService {
+    parts: OpaqueArc<KeyServiceParts>,
+    /// One rotation at a time. A rotation waits until all nodes have its key, and a second one would be refused.
+    rotations: Arc<Semaphore>,
+    /// One key is made at a time, because it takes a whole core.
+    minting: Arc<Semaphore>,
+    spare_keys: SpareKeys,
+}
+
+impl Deref for KeyService {
+    type Target = KeyServiceParts;
+
+    fn deref(&self) -> &KeyServiceParts {
+        &self.parts
+    }
+}
+
+impl KeyService {
+    /// Builds the service.
+    pub fn new(parts: KeyServiceParts) -> Self {
+        Self {
+            parts: OpaqueArc::new(parts),
+            rotations: Arc::new(Semaphore::new(1)),
+            minting: Arc::new(Semaphore::new(1)),
+            spare_keys: SpareKeys::default(),
+        }
+    }
+
     /// Adds keys to the set, and activates them unless they are to be pre-published.
     ///
     /// # Errors
@@ -59,7 +125,7 @@ impl ControlPlaneService {
     }
 
     /// Rotates to `imported`, whose algorithm `rotation` must name, or else to new keys.
-    pub(super) async fn rotate_to(
+    async fn rotate_to(
         &self,
         context: &WriteContext,
         set: KeySet,
@@ -74,7 +140,7 @@ impl ControlPlaneService {
         let patience = if context.principal.rights.own_tenant().is_some() { Duration::ZERO } else { TURN };
         let turn = tokio::time::timeout(patience, self.rotations.acquire()).await;
         let Ok(Ok(_permit)) = turn else {
-            return Err(Error::busy(self.defaults.retry_after));
+            return Err(self.writer.busy());
         };
         let view = self.plane.view();
         // Under the permit, so that two imports of one key cannot both pass.
@@ -98,7 +164,7 @@ impl ControlPlaneService {
         algs.reverse();
         if let Some(pending) = algs.last().and_then(|alg| ring?.next(*alg))
             && rotation.activate == ActivationTime::WhenVisible
-            && !self.was_done(context)
+            && !self.writer.was_done(context)
         {
             return Err(refusals::from_reject(Reject::RotationPending { kid: pending.kid.clone() }));
         }
@@ -118,14 +184,14 @@ impl ControlPlaneService {
         for added in added {
             let command = Command::ActivateKey { set: set.clone(), kid: rotated(added)?.key.kid.clone() };
             // Without the caller's idempotency key, which belongs to the first command.
-            match self.propose(&origin(context), command).await {
+            match self.writer.propose(&origin(context), command).await {
                 Ok(activated) => answer = rotated(activated)?,
                 // The rotation is in the log, and another leader finishes it. An answer that says "nothing was written"
                 // would make the caller rotate again.
                 Err(
                     ProposeError::NotLeader { .. } | ProposeError::Unavailable | ProposeError::OutcomeUnknown,
                 ) => return self.as_it_is_now(&set, answer),
-                Err(error) => return Err(self.refused(error)),
+                Err(error) => return Err(self.writer.refused(error)),
             }
         }
         Ok(answer)
@@ -165,9 +231,9 @@ impl ControlPlaneService {
             };
             let is_last = i + 1 == algs.len();
             let written = if is_last {
-                self.write(context, command).await
+                self.writer.write(context, command).await
             } else {
-                self.write(&context.for_part(alg.as_str()), command).await
+                self.writer.write(&context.for_part(alg.as_str()), command).await
             };
             match written {
                 Ok(written) => added.push(written),
@@ -175,9 +241,9 @@ impl ControlPlaneService {
                 Err(ProposeError::Rejected(Reject::RotationPending { .. })) if !is_last => {}
                 // Some keys are in the log, so it would be wrong to say that nothing was written.
                 Err(ProposeError::NotLeader { .. } | ProposeError::Unavailable) if !added.is_empty() => {
-                    return Err(self.refused(ProposeError::OutcomeUnknown));
+                    return Err(self.writer.refused(ProposeError::OutcomeUnknown));
                 }
-                Err(error) => return Err(self.refused(error)),
+                Err(error) => return Err(self.writer.refused(error)),
             }
         }
         Ok(added)
@@ -185,13 +251,13 @@ impl ControlPlaneService {
 
     /// Seconds that a replaced key stays published.
     fn grace_of(&self, view: &View, set: &KeySet, rotation: &RotationOptions) -> u32 {
-        let given = rotation.grace_seconds.or(self.defaults.grace_seconds);
+        let given = rotation.grace_seconds.or(self.grace_seconds);
         given.unwrap_or_else(|| match rotation.activate {
             ActivationTime::Now => REPLACED_AT_ONCE_SECONDS,
             ActivationTime::WhenVisible => {
                 let signed = view.tenants().values().filter(|entry| view.signing_set(entry) == *set);
-                let lives = signed.map(|entry| self.defaults.lifetimes.longest_access_of(entry));
-                let longest = lives.max().unwrap_or_default().max(self.defaults.lifetimes.access);
+                let lives = signed.map(|entry| self.lifetimes.longest_access_of(entry));
+                let longest = lives.max().unwrap_or_default().max(self.lifetimes.access);
                 u32::try_from(longest.as_secs()).unwrap_or(u32::MAX).saturating_add(MARGIN_SECONDS)
             }
         })
@@ -213,7 +279,7 @@ impl ControlPlaneService {
     ///
     /// # Errors
     /// When the disk cannot be written.
-    pub async fn keep_master_keys(&self, stores: &UserStores) -> Result<()> {
+    pub async fn keep_master_keys(&self) -> Result<()> {
         if self.plane.node().master_keys_recorded() {
             return Ok(());
         }
@@ -227,7 +293,7 @@ impl ControlPlaneService {
         if !self.sealing.sealed_all_of(&self.plane.view()) {
             return Ok(());
         }
-        if let Some(global) = stores.pools().global()
+        if let Some(global) = self.stores.pools().global()
             && global.is_sealed_with_another_key(&self.sealing.secretbox_ids()).await.unwrap_or(true)
         {
             return Ok(());
@@ -253,7 +319,7 @@ impl ControlPlaneService {
         self.finish_activations(&system, view.applied_index(), due.into_iter().map(|(key, _)| key)).await?;
         for keys in view.due_retirements(now).chunks(RETIRED_AT_ONCE) {
             let command = Command::RetireKeys { keys: keys.to_vec() };
-            self.propose(&system, command).await.map_err(|e| self.refused(e))?;
+            self.writer.propose(&system, command).await.map_err(|e| self.writer.refused(e))?;
         }
         self.make_spare_key();
         Ok(())
@@ -283,13 +349,13 @@ impl ControlPlaneService {
                     activate_now: false,
                 },
             };
-            match self.propose(system, command).await {
+            match self.writer.propose(system, command).await {
                 // The key was made in the meantime, or is no longer needed.
                 Ok(_)
                 | Err(ProposeError::Rejected(
                     Reject::RotationPending { .. } | Reject::TenantNotFound | Reject::IssuerModeGlobal,
                 )) => {}
-                Err(error) => return Err(self.refused(error)),
+                Err(error) => return Err(self.writer.refused(error)),
             }
         }
         Ok(())
@@ -317,10 +383,10 @@ impl ControlPlaneService {
 
     async fn finish_activation(&self, system: &WriteOrigin, key: KeyRef) -> Result<()> {
         let command = Command::ActivateKey { set: key.set, kid: key.kid };
-        match self.propose(system, command).await {
+        match self.writer.propose(system, command).await {
             // The key was deleted or activated in the meantime.
             Ok(_) | Err(ProposeError::Rejected(Reject::KeyNotFound | Reject::TenantNotFound)) => Ok(()),
-            Err(error) => Err(self.refused(error)),
+            Err(error) => Err(self.writer.refused(error)),
         }
     }
 
@@ -338,7 +404,7 @@ impl ControlPlaneService {
         } else {
             let turn = tokio::time::timeout(TURN, Arc::clone(&self.minting).acquire_owned()).await;
             let Ok(Ok(permit)) = turn else {
-                return Err(Error::busy(self.defaults.retry_after));
+                return Err(self.writer.busy());
             };
             // It may have been made while this waited.
             spare = self.spare_keys.take(alg);
@@ -354,23 +420,13 @@ impl ControlPlaneService {
     }
 
     /// Whether every other node could use a key of this algorithm that this node seals.
-    pub(super) fn check_may_seal(&self, alg: Alg) -> Result<()> {
+    fn check_may_seal(&self, alg: Alg) -> Result<()> {
         let view = self.plane.view();
         if self.sealing.is_foreign_to(&view) {
             return Err(Error::fatal("keys are sealed with another SIGNING_MASTER_KEY than this node's")
                 .detail("this node does not open the cluster's keys and makes none; see its /readyz"));
         }
         check_known_to_all(alg, view.format())
-    }
-
-    /// The keys of a set, by kid.
-    ///
-    /// # Errors
-    /// `tenant_not_found`.
-    pub fn keys(&self, set: &KeySet) -> Result<Vec<Arc<SigningKey>>> {
-        let view = self.plane.view();
-        let ring = view.keys(set).ok_or_else(|| Error::new(Code::TenantNotFound))?;
-        Ok(ring.keys().values().cloned().collect())
     }
 }
 

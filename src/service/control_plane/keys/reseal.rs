@@ -17,9 +17,9 @@ use serde::{Deserialize, Serialize};
 use tokio::time::{Instant, sleep};
 use uuid::Uuid;
 
-use crate::control_plane::{ControlPlaneService, origin};
+use super::KeyService;
+use crate::control_plane::origin;
 use crate::error::refusals;
-use crate::user_store::UserStores;
 use crate::{Code, Error, Result, WriteContext};
 
 /// After this time a request begins no further batch.
@@ -66,18 +66,13 @@ impl ResealPosition {
     }
 }
 
-impl ControlPlaneService {
+impl KeyService {
     /// Does one step of a reseal.
     ///
     /// # Errors
     /// `master_keys_not_ready`, `upgrade_pending`, `validation_failed` for the cursor, the errors of databases, and the
     /// cluster's refusals.
-    pub async fn reseal(
-        &self,
-        context: &WriteContext,
-        stores: &UserStores,
-        request: &ResealRequest,
-    ) -> Result<ResealStep> {
+    pub async fn reseal(&self, context: &WriteContext, request: &ResealRequest) -> Result<ResealStep> {
         context.principal.rights.check_installation()?;
         if self.sealing.secondary_ids().is_empty() {
             return Err(Error::new(Code::MasterKeysNotReady).detail(
@@ -107,10 +102,9 @@ impl ControlPlaneService {
         let members = self.plane.node().check_master_keys_of_members().await;
         members.map_err(|why| Error::new(Code::MasterKeysNotReady).detail(why))?;
         // A new leader may not have applied all secrets yet.
-        self.linearize(APPLIED_WITHIN).await?;
+        self.waiting_reads.linearize(APPLIED_WITHIN).await?;
 
-        let mut run =
-            ResealRun { control_plane: self, context, stores, request, step: ResealStep::default() };
+        let mut run = ResealRun { keys: self, context, request, step: ResealStep::default() };
         let deadline = Instant::now() + STEP;
         while let Some(next) = Box::pin(run.advance(position)).await? {
             if Instant::now() >= deadline {
@@ -126,9 +120,8 @@ impl ControlPlaneService {
 
 /// A step that is being done.
 struct ResealRun<'a> {
-    control_plane: &'a ControlPlaneService,
+    keys: &'a KeyService,
     context: &'a WriteContext,
-    stores: &'a UserStores,
     request: &'a ResealRequest,
     step: ResealStep,
 }
@@ -136,17 +129,17 @@ struct ResealRun<'a> {
 impl ResealRun<'_> {
     /// Does one batch, and returns the next one.
     async fn advance(&mut self, position: ResealPosition) -> Result<Option<ResealPosition>> {
-        let control_plane = self.control_plane;
-        let view = control_plane.plane.view();
+        let keys = self.keys;
+        let view = keys.plane.view();
         Ok(Some(match position {
             ResealPosition::GlobalKeys => {
-                self.write_documents(control_plane.sealing.reseal_documents(&view, None)).await?;
+                self.write_documents(keys.sealing.reseal_documents(&view, None)).await?;
                 ResealPosition::Tenants { after: None }
             }
             ResealPosition::Tenants { after } => {
                 let (mut results, mut last) = (Vec::new(), None);
                 for entry in view.tenants_after(after.as_ref()).take(TENANTS_AT_ONCE) {
-                    results.extend(control_plane.sealing.reseal_documents(&view, Some(entry.as_ref())));
+                    results.extend(keys.sealing.reseal_documents(&view, Some(entry.as_ref())));
                     last = Some(entry.tenant.slug.clone());
                 }
                 self.write_documents(results).await?;
@@ -201,11 +194,11 @@ impl ResealRun<'_> {
         after: (String, Uuid),
     ) -> Result<ResealPosition> {
         let database = match &owner {
-            Some(slug) => self.stores.own_database(slug)?,
-            None => self.stores.pools().global().cloned(),
+            Some(slug) => self.keys.stores.own_database(slug)?,
+            None => self.keys.stores.pools().global().cloned(),
         };
         let Some((database, sealed)) = database.zip(SealedColumn::ALL.get(column).copied()) else {
-            let view = self.control_plane.plane.view();
+            let view = self.keys.plane.view();
             let next =
                 view.tenants_after(owner.as_ref()).find(|entry| entry.tenant.settings.user_store.is_some());
             return Ok(next.map_or(ResealPosition::Finish, |entry| {
@@ -227,7 +220,7 @@ impl ResealRun<'_> {
     ) -> Result<Option<(String, Uuid)>> {
         let rows = database.sealed_rows(column, after.clone()).await?;
         let last = rows.last().map(|row| (row.tenant.clone(), row.id));
-        let sealing = &self.control_plane.sealing;
+        let sealing = &self.keys.sealing;
         let [_, primary] = sealing.primary_ids();
         let (mut resealed, mut unreadable) = (Vec::new(), 0_usize);
         for row in rows.into_iter().filter(|row| row.key_id().is_some_and(|id| id != primary)) {
@@ -257,8 +250,8 @@ impl ResealRun<'_> {
     }
 
     async fn finish(&mut self) -> Result<()> {
-        let ControlPlaneService { plane, sealing, .. } = self.control_plane;
-        if let Some(global) = self.stores.pools().global() {
+        let (plane, sealing) = (&self.keys.plane, &self.keys.sealing);
+        if let Some(global) = self.keys.stores.pools().global() {
             let former = sealing.secondary_ids();
             let backups = global.backups().await?.into_iter();
             self.step.backups = backups
@@ -284,7 +277,7 @@ impl ResealRun<'_> {
 
     /// Returns the log index. The commands need no idempotency key, because they can be repeated.
     async fn propose(&self, command: Command) -> Result<u64> {
-        let written = self.control_plane.propose(&origin(self.context), command).await;
-        Ok(written.map_err(|error| self.control_plane.refused(error))?.index)
+        let written = self.keys.writer.propose(&origin(self.context), command).await;
+        Ok(written.map_err(|error| self.keys.writer.refused(error))?.index)
     }
 }

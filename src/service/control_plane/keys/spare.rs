@@ -5,7 +5,8 @@ use std::sync::{Arc, Mutex, PoisonError};
 use hellojohn_control::documents::{Alg, ClientDefaults};
 use hellojohn_crypto::keys::UnsealedKey;
 
-use crate::control_plane::ControlPlaneService;
+use super::KeyService;
+use crate::control_plane::new_documents::defaults_of_new_tenants;
 
 /// Most spare keys. They are only in memory.
 const SPARE: usize = 4;
@@ -32,7 +33,7 @@ impl SpareKeys {
     }
 }
 
-impl ControlPlaneService {
+impl KeyService {
     /// How many keys are made ahead.
     pub fn spare_key_count(&self) -> usize {
         self.spare_keys.lock().len()
@@ -41,7 +42,8 @@ impl ControlPlaneService {
     /// Begins to make one more spare key, unless there are enough, a key is being made, or new tenants need none.
     pub(super) fn make_spare_key(&self) {
         let Ok(permit) = Arc::clone(&self.minting).try_acquire_owned() else { return };
-        let needed = self.defaults_of_new_tenants(&self.plane.view()) == ClientDefaults::Compatible;
+        let needed =
+            defaults_of_new_tenants(&self.plane.view(), self.client_defaults) == ClientDefaults::Compatible;
         if !needed || self.spare_key_count() >= SPARE {
             return;
         }

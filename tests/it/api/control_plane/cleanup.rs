@@ -2,32 +2,29 @@
 
 use std::sync::Arc;
 
-use hellojohn_cluster::Sealing;
 use hellojohn_control::documents::ClientPatch;
 use hellojohn_control::{ClientId, Slug};
-use hellojohn_crypto::sealed::Sealer;
-use hellojohn_domain::runtime::rng::OsRng;
-use hellojohn_service::upkeep::TokenCleanup;
+use hellojohn_service::control_plane::{ControlPlaneParts, ControlPlaneService};
+use hellojohn_service::upkeep::{TokenCleanup, UpkeepParts, UpkeepService};
 use hellojohn_service::user_store::UserStores;
 use hellojohn_store::pg::sessions::live_clients::LiveSessions;
 use hellojohn_store::{Dsn, PoolSettings, Pools};
 use serde_json::{Value, json};
 
-use crate::harness::node::{SECRETBOX_KEY, SIGNING_KEY, TestNode, write_context};
+use crate::harness::node::{TestNode, write_context};
 use crate::harness::postgres::TestDb;
 
 const ACME: &str = "/v1/admin/tenants/acme";
 
-/// User databases that do not answer: nobody listens at their socket.
-fn unreachable_stores(node: &TestNode) -> UserStores {
-    let sealing = Sealing::new(
-        Arc::new(Sealer::signing(SIGNING_KEY).unwrap()),
-        Arc::new(Sealer::secretbox(SECRETBOX_KEY).unwrap()),
-        Arc::new(OsRng),
-    );
+/// The node's service, with user databases that do not answer: nobody listens at their socket.
+fn with_unreachable_stores(node: &TestNode) -> ControlPlaneService {
+    let parts = ControlPlaneParts::clone(&node.assembled.services.state.control_plane);
     let dsn = Dsn::parse("postgres://nobody@localhost/none?host=/nonexistent").unwrap();
     let pools = Pools::new(PoolSettings::default(), Some(&dsn));
-    UserStores::new(node.assembled.plane.clone(), Arc::new(pools), sealing)
+    let stores = UserStores::new(parts.plane.clone(), Arc::new(pools), parts.sealing.clone());
+    let upkeep =
+        UpkeepService::new(UpkeepParts { stores: stores.clone(), ..UpkeepParts::clone(&parts.upkeep) });
+    ControlPlaneService::new(ControlPlaneParts { upkeep, stores, ..parts })
 }
 
 async fn node(db: &TestDb) -> TestNode {
@@ -75,36 +72,35 @@ async fn the_job_revokes_what_a_deletion_had_to_leave_and_nothing_else() {
     for client in ["web", "app"] {
         session(&node, client).await;
     }
-    let unreachable = unreachable_stores(&node);
-    let (catalogue, stores) =
-        (&node.assembled.services.state.control_plane, &node.assembled.services.state.stores);
+    let unreachable = with_unreachable_stores(&node);
+    let services = &node.assembled.services;
     let (acme, web) = (Slug::parse("acme").unwrap(), ClientId::parse("web").unwrap());
-    let deleted = catalogue.delete_client(&write_context(), &acme, &web, &unreachable).await.unwrap();
+    let deleted = unreachable.delete_client(&write_context(), &acme, &web).await.unwrap();
     assert_eq!(deleted.cleanup, TokenCleanup::Pending);
     assert_eq!(live(&db).await, 2);
     for _ in 0..2 {
-        catalogue.revoke_orphans(stores).await.unwrap();
+        services.upkeep.revoke_orphans().await.unwrap();
         assert_eq!(live(&db).await, 1, "the other client is left alone");
     }
     let off: ClientPatch = serde_json::from_value(json!({"enabled": false})).unwrap();
     let app = ClientId::parse("app").unwrap();
-    catalogue.put_client(&write_context(), &acme, &app, off, None, &unreachable).await.unwrap();
+    unreachable.put_client(&write_context(), &acme, &app, off, None).await.unwrap();
     assert_eq!(live(&db).await, 1);
-    catalogue.revoke_orphans(stores).await.unwrap();
+    services.upkeep.revoke_orphans().await.unwrap();
     assert_eq!(live(&db).await, 0, "a client that is switched off has no sessions");
     session(&node, "api").await;
     let off = serde_json::from_value(json!({"status": "suspended"})).unwrap();
-    catalogue.put_tenant(&write_context(), &acme, off, &unreachable).await.unwrap();
+    unreachable.put_tenant(&write_context(), &acme, off).await.unwrap();
     assert_eq!(live(&db).await, 1);
-    catalogue.revoke_orphans(stores).await.unwrap();
+    services.upkeep.revoke_orphans().await.unwrap();
     assert_eq!(live(&db).await, 0, "a tenant that is suspended has no sessions");
     let on = || serde_json::from_value(json!({"status": "active"})).unwrap();
-    let refused = catalogue.put_tenant(&write_context(), &acme, on(), &unreachable).await.unwrap_err();
+    let refused = unreachable.put_tenant(&write_context(), &acme, on()).await.unwrap_err();
     assert_eq!(refused.code().as_str(), "storage_unavailable", "its sessions might come back");
-    catalogue.put_tenant(&write_context(), &acme, on(), stores).await.unwrap();
+    services.state.control_plane.put_tenant(&write_context(), &acme, on()).await.unwrap();
     session(&node, "new").await;
-    let deleted = catalogue.delete_tenant(&write_context(), &acme, &unreachable).await.unwrap();
+    let deleted = unreachable.delete_tenant(&write_context(), &acme).await.unwrap();
     assert_eq!(deleted.cleanup, TokenCleanup::Pending);
-    catalogue.revoke_orphans(stores).await.unwrap();
+    services.upkeep.revoke_orphans().await.unwrap();
     assert_eq!(live(&db).await, 0);
 }

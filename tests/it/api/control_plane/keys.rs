@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use hellojohn_control::Timestamp;
-use hellojohn_service::control_plane::MAX_WAITING_READS;
+use hellojohn_service::request::waiting_reads::MAX_WAITING_READS;
 use serde_json::{Value, json};
 
 use crate::harness::node::{TestNode, until};

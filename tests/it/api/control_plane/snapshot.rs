@@ -48,7 +48,7 @@ async fn one_snapshot_at_a_time_is_made_or_sent() {
         },
     };
     let state = &node.assembled.services.state;
-    let saved = state.control_plane.save_archive(&by, &state.stores).await.unwrap();
+    let saved = state.cluster.save_archive(&by).await.unwrap();
     let refused = node.call("POST", PATH, Value::Null).await;
     assert_eq!((refused.status, refused.code().as_str()), (503, "busy"));
     assert_eq!(refused.header("retry-after"), "2");

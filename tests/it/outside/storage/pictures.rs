@@ -23,12 +23,12 @@ async fn a_bucket_checks_signatures_and_keeps_only_pictures_in_use() {
 
     let (wrong, router) = world.twin(&in_bucket(&endpoint, "another secret"));
     assert_eq!(upload(&router, MINE, &ann.access, PHOTO).await.status, 503);
-    let error = state.control_plane.clean_bucket(&state.stores, &wrong.state.pictures).await.unwrap_err();
+    let error = wrong.state.pictures.clean_bucket().await.unwrap_err();
     let cause = error.private_context().unwrap();
     assert!(cause.contains("403 SignatureDoesNotMatch") && !cause.contains("X-Amz"), "{cause}");
 
     let objects_after_job = async || {
-        state.control_plane.clean_bucket(&state.stores, &state.pictures).await.unwrap();
+        state.pictures.clean_bucket().await.unwrap();
         objects()
     };
     assert_eq!(objects_after_job().await, 2);
