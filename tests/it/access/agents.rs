@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 
 use super::apis::WIKI;
 use super::{ACME, ADA};
-use crate::harness::sms_gateway::FakeSmsGateway as FakeHost;
+use crate::harness::stand_ins::sms_gateway::FakeSmsGateway as FakeHost;
 use crate::oauth::{ASK, CALLBACK, encoded, oauth_error, query, value, with};
 use crate::world::page_browser::PageBrowser;
 use crate::world::{Choice, ISSUER, TestAnswer, TokenPair, World, part, text_of};
@@ -23,11 +23,11 @@ pub(super) fn authorization_path(client_id: &str, more: &[(&str, &str)]) -> Stri
     format!("/t/acme/oauth2/authorize?{}", encoded(&with(&usual, more)))
 }
 
-pub(super) async fn redeem(world: &World, client_id: &str, code: &str) -> TestAnswer {
+pub(crate) async fn redeem(world: &World, client_id: &str, code: &str) -> TestAnswer {
     world.redeem(code, &[("client_id", client_id), ("tenant_id", "acme")]).await
 }
 
-pub(super) async fn refresh(world: &World, client_id: &str, token: &str) -> TestAnswer {
+pub(crate) async fn refresh(world: &World, client_id: &str, token: &str) -> TestAnswer {
     let grant = [("grant_type", "refresh_token"), ("client_id", client_id), ("refresh_token", token)];
     world.form("/t/acme/oauth2/token", &[], &grant).await
 }

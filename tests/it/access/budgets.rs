@@ -6,8 +6,8 @@ use serde_json::{Value, json};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 
 use super::{ACME, ADA};
-use crate::api::tenant_roles::ADMIN;
 use crate::oauth::{ASK, CALLBACK, with};
+use crate::roles::tenant_roles::ADMIN;
 use crate::world::mailing::Mailing;
 use crate::world::{PASSWORD, TokenPair, World};
 

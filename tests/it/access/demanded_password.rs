@@ -5,10 +5,10 @@ use std::time::Duration;
 use serde_json::{Value, json};
 
 use super::ADA;
-use crate::api::import::BCRYPT;
 use crate::cli::import::{ran_with, serve};
 use crate::login::ANN;
 use crate::oauth::ASK;
+use crate::users::import::BCRYPT;
 use crate::world::mailing::Mailing;
 use crate::world::{PASSWORD, TestAnswer, TokenPair, World, text_of};
 

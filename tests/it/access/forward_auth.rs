@@ -5,21 +5,21 @@ use std::time::Duration;
 use axum::http::HeaderValue;
 use serde_json::{Value, json};
 
-use super::groups::change_members;
 use super::restricted_clients::{make_member, restrict};
 use super::{ACME, ADA};
-use crate::oauth::dpop::TestDpopKey;
 use crate::oauth::{ASK, encoded, oauth_error, query, value, with};
+use crate::roles::groups::change_members;
+use crate::tokens::dpop::TestDpopKey;
 use crate::world::page_browser::PageBrowser;
 use crate::world::{Choice, TestAnswer, World, call};
 
-pub(super) const SITE: &str = "https://site.example";
+pub(crate) const SITE: &str = "https://site.example";
 const OTHER_SITE: &str = "https://other.example";
 const CHECK: &str = "/t/acme/oauth2/proxy/app";
 const ENDPOINTS: &str = "/t/acme/oauth2/site/app/https/site.example";
 const PAGE_LOAD: (&str, &str) = ("sec-fetch-mode", "navigate");
 
-pub(super) async fn ask_as_proxy(world: &World, uri: &str, headers: &[(&'static str, &str)]) -> TestAnswer {
+pub(crate) async fn ask_as_proxy(world: &World, uri: &str, headers: &[(&'static str, &str)]) -> TestAnswer {
     let headers = [&[("x-hellojohn-origin", SITE), ("x-forwarded-uri", uri)][..], headers].concat();
     send_check(world, "GET", CHECK, &headers).await
 }
@@ -53,7 +53,7 @@ async fn begin_login(world: &World, browser: &mut PageBrowser<'_>, uri: &str) ->
 }
 
 /// The site's cookie.
-pub(super) async fn enter_site(world: &World, browser: &mut PageBrowser<'_>) -> String {
+pub(crate) async fn enter_site(world: &World, browser: &mut PageBrowser<'_>) -> String {
     let (cookie, callback) = begin_login(world, browser, "/").await;
     cookie_of(&ask_as_proxy(world, &callback, &[("cookie", &cookie)]).await)
 }

@@ -5,13 +5,13 @@ use std::time::Duration;
 use hellojohn_http::server::edge::Connection;
 use serde_json::{Value, json};
 
-use super::company::START;
 use super::{ACME, ADA};
-use crate::api::tenant_roles::AUDITOR;
 use crate::events::audit::capture;
+use crate::federation::company::START;
 use crate::login::authenticator::SoftPasskey;
 use crate::oauth::device::TestDevice;
 use crate::oauth::{ASK, CALLBACK, CHALLENGE, VERIFIER, basic, with};
+use crate::roles::tenant_roles::AUDITOR;
 use crate::world::mailing::Mailing;
 use crate::world::page_browser::PageBrowser;
 use crate::world::{PASSWORD, TokenPair, World, call, text_of};

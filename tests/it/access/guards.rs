@@ -4,7 +4,7 @@ use hellojohn_http::{Auth, RouteSpec};
 use serde_json::json;
 
 use super::{ACME, ADA};
-use crate::api::scim::Source;
+use crate::sources::scim::Source;
 use crate::world::call;
 use crate::world::mailing::Mailing;
 

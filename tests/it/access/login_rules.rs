@@ -10,7 +10,7 @@ use hellojohn_service::Code;
 use serde_json::json;
 
 use super::ADA;
-use super::company::START;
+use crate::federation::company::START;
 use crate::login::authenticator::SoftPasskey;
 use crate::login::{ANN, LOGIN};
 use crate::oauth::{ASK, CALLBACK, CHALLENGE, VERIFIER, basic, encoded, sent, value, with};

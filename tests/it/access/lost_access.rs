@@ -7,13 +7,13 @@ use hellojohn_domain::runtime::clock::Clock as _;
 use serde_json::json;
 
 use super::ADA;
-use super::company::IN_FINANCE;
-use super::groups::{change_members, members, put_group, write_without_cleanup};
 use super::restricted_clients::{make_member, restrict};
-use crate::api::scim::Source;
+use crate::federation::company::IN_FINANCE;
 use crate::login::ANN;
 use crate::oauth::ASK;
 use crate::oauth::backchannel::LogoutListener;
+use crate::roles::groups::{change_members, members, put_group, write_without_cleanup};
+use crate::sources::scim::Source;
 use crate::world::mailing::Mailing;
 use crate::world::{TokenPair, World, payload, slug};
 

@@ -3,52 +3,32 @@
 #![expect(clippy::unwrap_used, reason = "helpers of tests fail the test")]
 
 mod agents;
-mod api_keys;
 mod apis;
 mod budgets;
-mod company;
-mod confirmed_elsewhere;
 mod default_audiences;
 mod demanded_password;
-mod email_changes;
-mod expiry;
-mod factors;
-mod forward_auth;
+pub(crate) mod forward_auth;
 mod grants;
-mod group_renames;
-mod groups;
 mod guards;
-mod invitations;
-mod links;
 mod login_rules;
 pub(crate) mod lost_access;
-mod mapped_attributes;
 pub(crate) mod matrix;
-mod membership_requests;
-mod mfa_setup;
 pub(crate) mod model;
-mod organization_accounts;
-mod organization_logins;
-mod organization_owners;
-mod organization_roles;
 mod password_api;
 mod password_grant;
-mod recovery_links;
-mod registration_domains;
 pub(crate) mod restricted_clients;
-mod sessions;
 mod terms;
 
 use serde_json::{Value, json};
 
-use self::company::CompanyProvider;
-use crate::harness::smtp::Received;
+use crate::federation::company::CompanyProvider;
+use crate::harness::stand_ins::smtp::Received;
 use crate::oauth::{ASK, CALLBACK, encoded, with};
 use crate::world::mailing::Mailing;
 use crate::world::page_browser::PageBrowser;
 use crate::world::{ISSUER, PASSWORD, TestAnswer, TokenPair, World, text_of};
 
-const ADA: &str = "ada@company.example";
+pub(crate) const ADA: &str = "ada@company.example";
 pub(crate) const ACME: &str = "/v1/admin/tenants/acme";
 
 impl Mailing {
@@ -76,14 +56,14 @@ impl Mailing {
     }
 
     /// The mail that a step sends, if it sends one.
-    async fn mail_after<T>(&self, step: impl Future<Output = T>) -> (T, Option<Received>) {
+    pub(crate) async fn mail_after<T>(&self, step: impl Future<Output = T>) -> (T, Option<Received>) {
         self.world.sql("DELETE FROM mail_outbox").await;
         let (sent, done) = (self.sink.mails().len(), step.await);
         (done, if self.waiting().await == 0 { None } else { self.delivered(sent + 1).await.pop() })
     }
 
     /// Sets the usual password by a mailed link. False if no link came.
-    async fn reset_by_mail(&self, email: &str) -> bool {
+    pub(crate) async fn reset_by_mail(&self, email: &str) -> bool {
         self.world.clock.advance(std::time::Duration::from_secs(61));
         let Some(mail) = self.mail_after(self.forgot(email)).await.1 else { return false };
         self.reset(&mail.token(), PASSWORD).await.status.is_success()
@@ -108,21 +88,21 @@ impl World {
     }
 
     /// Calls a route of the administrators below an account.
-    async fn on_user(&self, method: &str, id: &str, below: &str) -> TestAnswer {
+    pub(crate) async fn on_user(&self, method: &str, id: &str, below: &str) -> TestAnswer {
         self.ask(method, &format!("/v1/admin/users/{id}{below}?tenant_id=acme"), &self.root(), Value::Null)
             .await
     }
 
-    async fn stored_roles(&self, id: &str) -> Value {
+    pub(crate) async fn stored_roles(&self, id: &str) -> Value {
         self.get(&format!("/v1/admin/rbac/users/{id}/roles?tenant_id=acme"), &self.root()).await.json()["roles"].clone()
     }
 
-    async fn is_disabled(&self, id: &str) -> bool {
+    pub(crate) async fn is_disabled(&self, id: &str) -> bool {
         self.on_user("GET", id, "").await.json()["user"]["status"] == "disabled"
     }
 
     /// Removes all links of this kind.
-    async fn remove_links(&self, id: &str, kind: &str) {
+    pub(crate) async fn remove_links(&self, id: &str, kind: &str) {
         for link in self.on_user("GET", id, "/links").await.json()["items"]
             .as_array()
             .unwrap()
@@ -137,7 +117,7 @@ impl World {
     }
 
     /// Sets up TOTP, and returns its secret.
-    async fn enrol_totp(&self, token: &str) -> String {
+    pub(crate) async fn enrol_totp(&self, token: &str) -> String {
         let secret =
             text_of(&self.ask("POST", "/v1/mfa/totp/enroll", token, json!({})).await.json(), "secret_base32");
         let verified =
@@ -146,12 +126,12 @@ impl World {
         secret
     }
 
-    async fn has_totp(&self, id: &str) -> bool {
+    pub(crate) async fn has_totp(&self, id: &str) -> bool {
         let statement = sqlx::query_scalar("SELECT count(*) > 0 FROM totp_factors WHERE user_id::text = $1");
         statement.bind(id).fetch_one(&mut self.db.connection().await).await.unwrap()
     }
 
-    async fn accepts(&self, token: &str) -> bool {
+    pub(crate) async fn accepts(&self, token: &str) -> bool {
         self.get("/userinfo", token).await.status == 200
     }
 }
@@ -170,12 +150,12 @@ impl PageBrowser<'_> {
     }
 
     /// Whether the browser's session is handed over to the console.
-    async fn enters_console(&mut self) -> bool {
+    pub(crate) async fn enters_console(&mut self) -> bool {
         self.visit("/login?tenant=acme").await;
         self.is_in_console().await
     }
 
-    async fn is_in_console(&mut self) -> bool {
+    pub(crate) async fn is_in_console(&mut self) -> bool {
         self.open("https://console.example/tenants/acme/people").await.answer.status == 200
     }
 }

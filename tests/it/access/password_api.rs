@@ -3,8 +3,8 @@
 use serde_json::{Value, json};
 
 use super::{ACME, ADA};
-use crate::api::tenant_roles::AUDITOR;
 use crate::oauth::basic;
+use crate::roles::tenant_roles::AUDITOR;
 use crate::world::mailing::Mailing;
 use crate::world::{PASSWORD, TokenPair, World, call};
 

@@ -3,9 +3,9 @@
 use serde_json::{Value, json};
 
 use super::{ACME, ADA};
-use crate::api::tenant_roles::AUDITOR;
 use crate::events::audit::capture;
 use crate::oauth::with;
+use crate::roles::tenant_roles::AUDITOR;
 use crate::world::mailing::Mailing;
 use crate::world::{PASSWORD, TestAnswer, TokenPair, World};
 

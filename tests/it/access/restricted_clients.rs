@@ -3,12 +3,12 @@
 use serde_json::{Value, json};
 
 use super::ADA;
-use super::groups::{change_members, put_group};
 use crate::events::audit::capture_all;
 use crate::harness::node::until;
 use crate::login::ANN;
 use crate::oauth::sign_on_races::overtaken_by;
 use crate::oauth::{ASK, sent, value, with};
+use crate::roles::groups::{change_members, put_group};
 use crate::world::mailing::Mailing;
 use crate::world::{PASSWORD, World};
 

@@ -10,7 +10,7 @@ use hellojohn_service::tokens::break_glass::{BreakGlassRequest, MAX_LIFE, MintEr
 use hellojohn_store::{Dsn, PoolSettings, Pools};
 use serde_json::json;
 
-use crate::harness::silent_server::dead_dsn;
+use crate::harness::stand_ins::silent_server::dead_dsn;
 use crate::world::{Choice, ISSUER, TestAnswer, World, call, payload, send, slug};
 
 /// A route for administrators. It answers them with 501, because `acme` has no database of its own.
@@ -28,7 +28,7 @@ fn allowed() -> (u16, String) {
     (501, "tenant_db_missing".to_owned())
 }
 
-pub(super) fn minted(world: &World, life: Duration) -> Result<SecretString, MintError> {
+pub(crate) fn minted(world: &World, life: Duration) -> Result<SecretString, MintError> {
     let wanted = BreakGlassRequest {
         issuer: ISSUER,
         subject: "root@host",

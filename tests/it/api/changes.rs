@@ -3,8 +3,8 @@
 use hellojohn_service::upkeep::AuditCopy;
 use serde_json::{Value, json};
 
-use super::tenant_roles::ADMIN;
 use crate::cli::import::{ran, serve};
+use crate::roles::tenant_roles::ADMIN;
 use crate::world::{TestAnswer, World, text_of};
 
 const ACME: &str = "/v1/admin/tenants/acme";

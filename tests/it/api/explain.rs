@@ -4,9 +4,9 @@ use std::time::Duration;
 
 use serde_json::{Value, json};
 
-use super::tenant_roles::SUPPORT;
 use crate::cli::import::{ran, serve};
 use crate::oauth::{ASK, encoded, with};
+use crate::roles::tenant_roles::SUPPORT;
 use crate::world::{TokenPair, World, call, text_of};
 
 impl World {

@@ -3,7 +3,7 @@
 use jsonwebtoken::{Algorithm, DecodingKey};
 use serde_json::{Value, json};
 
-use super::tenant_roles::ADMIN;
+use crate::roles::tenant_roles::ADMIN;
 use crate::world::{World, part, text_of};
 
 const SAMPLES: &str = include_str!("../../../src/crypto/keys/import_samples.json");

@@ -9,12 +9,12 @@ use hellojohn_service::AdminRights;
 use serde_json::{Value, json};
 use url::form_urlencoded::byte_serialize;
 
-use super::scim::Source;
-use super::tenant_roles::ADMIN;
 use crate::cli::import::{ran_with, serve};
 use crate::harness::api::NodeApi;
 use crate::harness::node::until;
-use crate::harness::scim_server::{FakeScimServer, SCIM_SERVER_TOKEN};
+use crate::harness::stand_ins::scim_server::{FakeScimServer, SCIM_SERVER_TOKEN};
+use crate::roles::tenant_roles::ADMIN;
+use crate::sources::scim::Source;
 use crate::world::{Choice, ISSUER, World, slug};
 
 const WIKI: &str = "/v1/admin/tenants/acme/clients/wiki/provisioning";

@@ -10,7 +10,7 @@ use serde_json::json;
 
 use crate::cli::import::{ran, serve};
 use crate::harness::postgres::TestDb;
-use crate::harness::silent_server::dead_dsn;
+use crate::harness::stand_ins::silent_server::dead_dsn;
 use crate::world::{ISSUER, TestAnswer, World, call, context, slug};
 
 async fn ask(world: &World, tenant: &str, what: &str) -> TestAnswer {

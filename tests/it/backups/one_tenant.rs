@@ -7,11 +7,11 @@ use serde_json::{Value, json};
 use super::moves::move_to;
 use super::{ACME, ANN, OperatorHost, count, execute};
 use crate::api::pictures::{fetch, upload_photo};
-use crate::api::tenant_roles::AUDITOR;
 use crate::harness::minio::{S3_SECRET, start_minio};
 use crate::harness::postgres::TestDb;
 use crate::harness::programs::MINIO;
 use crate::login::authenticator::SoftPasskey;
+use crate::roles::tenant_roles::AUDITOR;
 use crate::world::{PASSWORD, World, slug};
 
 /// The signing keys, the secret of the client `service`, and the SCIM token.

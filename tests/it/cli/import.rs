@@ -13,7 +13,7 @@ use axum::response::{IntoResponse as _, Response};
 use serde_json::{Value, json};
 use tokio::net::TcpListener;
 
-use crate::api::import::BCRYPT;
+use crate::users::import::BCRYPT;
 use crate::world::{PASSWORD, World};
 
 /// Statuses that the next imports are answered with; 0 lets one through.

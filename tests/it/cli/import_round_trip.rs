@@ -7,7 +7,7 @@ use data_encoding::BASE32_NOPAD;
 use serde_json::{Value, json};
 
 use super::import::{CommandRun, ran_with, serve};
-use crate::api::import::BCRYPT;
+use crate::users::import::BCRYPT;
 use crate::world::{Choice, PASSWORD, SECRETBOX, SIGNING, TokenPair, World, text_of};
 
 const OTHER_SIGNING: &str = "5f1d9c0b7a3e48d2b6c1f08e9a7d3c4b2e6f80a1d5c9b7e3f4a2068c1d9e7b35";

@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 use super::{PASSWORD, make_acme, person, wait_everywhere};
 use crate::harness::api::{NodeAnswer, NodeApi};
 use crate::harness::cluster::{NAMES, PATIENCE, ProcessCluster};
-use crate::harness::smtp::{Received, SmtpSink};
+use crate::harness::stand_ins::smtp::{Received, SmtpSink};
 use crate::harness::totp::totp;
 
 pub(super) const EMAIL: &str = "ann@example.test";

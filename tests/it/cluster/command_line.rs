@@ -12,7 +12,7 @@ use crate::harness::api::NodeApi;
 use crate::harness::cluster::ProcessCluster;
 use crate::harness::memory_directory::memory_directory;
 use crate::harness::process::{BINARY, NodeProcess, free_port, pause, run, start_process};
-use crate::harness::silent_server::dead_dsn;
+use crate::harness::stand_ins::silent_server::dead_dsn;
 
 const PATIENCE: Duration = Duration::from_secs(90);
 
@@ -210,7 +210,7 @@ fn webhooks_are_managed_by_commands() {
     };
     let put = format!(
         "put crm --to http://127.0.0.1:{}/ --event user.*",
-        crate::harness::silent_server::dead_port()
+        crate::harness::stand_ins::silent_server::dead_port()
     );
     // A new node takes up the newest format shortly after it starts.
     let deadline = Instant::now() + PATIENCE;

@@ -5,7 +5,7 @@ use serde_json::json;
 
 use super::wait_everywhere;
 use crate::harness::cluster::{NAMES, PATIENCE, ProcessCluster};
-use crate::harness::silent_server::dead_dsn;
+use crate::harness::stand_ins::silent_server::dead_dsn;
 use crate::harness::tenant_writer::TenantWriter;
 
 /// No write is lost, and none has an unknown outcome.

@@ -11,7 +11,7 @@ use super::{make_acme, wait_everywhere};
 use crate::harness::api::NodeAnswer;
 use crate::harness::cluster::{NAMES, ProcessCluster, tree};
 use crate::harness::process::{BINARY, run, start_process};
-use crate::harness::silent_server::dead_dsn;
+use crate::harness::stand_ins::silent_server::dead_dsn;
 
 /// The key sets that relying parties fetch.
 pub(super) const JWKS: [&str; 2] = ["/.well-known/jwks.json", "/.well-known/jwks/acme.json"];

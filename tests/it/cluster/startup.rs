@@ -8,7 +8,7 @@ use crate::harness::api::NodeApi;
 use crate::harness::cluster::{PATIENCE, SECRETBOX_MASTER_KEY, SIGNING_MASTER_KEY};
 use crate::harness::postgres::TestDb;
 use crate::harness::process::{BINARY, NodeProcess, free_port, run, start_process};
-use crate::harness::silent_server::dead_port;
+use crate::harness::stand_ins::silent_server::dead_port;
 
 pub(super) struct SingleNode {
     dir: tempfile::TempDir,

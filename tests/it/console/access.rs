@@ -13,9 +13,9 @@ use serde_json::json;
 use url::Url;
 
 use super::{CONSOLE, ROOT, with_console};
-use crate::api::scim::Source;
-use crate::api::tenant_roles::{ADMIN, AUDITOR, SUPPORT};
-use crate::harness::silent_server::dead_dsn;
+use crate::harness::stand_ins::silent_server::dead_dsn;
+use crate::roles::tenant_roles::{ADMIN, AUDITOR, SUPPORT};
+use crate::sources::scim::Source;
 use crate::world::{World, call};
 
 const COOKIE: &str = "__Host-hj_console";

@@ -3,7 +3,7 @@
 use serde_json::json;
 
 use super::ROOT;
-use crate::api::tenant_roles::ADMIN;
+use crate::roles::tenant_roles::ADMIN;
 use crate::world::World;
 
 const SAVED: &str = "Your changes are saved";

@@ -4,7 +4,7 @@ use hellojohn_store::pg::databases::backups::BackupRecord;
 use hellojohn_store::{Dsn, PoolSettings, Pools};
 
 use super::{ROOT, with_console};
-use crate::harness::silent_server::dead_dsn;
+use crate::harness::stand_ins::silent_server::dead_dsn;
 use crate::world::World;
 
 #[tokio::test]

@@ -5,11 +5,11 @@ use std::time::Duration;
 use serde_json::{Value, json};
 
 use super::{ROOT, with_console};
-use crate::api::scim::Source;
-use crate::api::tenant_roles::AUDITOR;
-use crate::harness::identity_provider::{CLIENT, FakeProvider, SECRET};
-use crate::harness::smtp::SmtpSink;
+use crate::harness::stand_ins::identity_provider::{CLIENT, FakeProvider, SECRET};
+use crate::harness::stand_ins::smtp::SmtpSink;
 use crate::harness::sweeps::make_due;
+use crate::roles::tenant_roles::AUDITOR;
+use crate::sources::scim::Source;
 use crate::world::page_browser::VisitedPage;
 use crate::world::{World, call};
 

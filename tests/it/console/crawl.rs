@@ -6,9 +6,9 @@ use serde_json::json;
 use url::Url;
 
 use super::{CONSOLE, ROOT};
-use crate::api::scim::Source;
-use crate::api::tenant_roles::{ADMIN, AUDITOR, SUPPORT};
 use crate::harness::markup::after;
+use crate::roles::tenant_roles::{ADMIN, AUDITOR, SUPPORT};
+use crate::sources::scim::Source;
 use crate::world::World;
 use crate::world::page_browser::PageBrowser;
 

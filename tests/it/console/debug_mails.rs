@@ -5,7 +5,7 @@ use std::time::Duration;
 use serde_json::json;
 
 use super::{ROOT, with_console};
-use crate::api::tenant_roles::ADMIN;
+use crate::roles::tenant_roles::ADMIN;
 use crate::world::World;
 
 const PAGE: &str = "/mail";

@@ -5,7 +5,7 @@ use std::time::Duration;
 use serde_json::{Value, json};
 
 use super::{ROOT, with_console};
-use crate::api::tenant_roles::AUDITOR;
+use crate::roles::tenant_roles::AUDITOR;
 use crate::world::World;
 
 const SETTINGS: &str = "/tenants/acme";

@@ -3,40 +3,28 @@
 #![expect(clippy::unwrap_used, reason = "helpers of tests fail the test")]
 
 mod access;
-mod access_lists;
 mod access_question;
-mod apis;
-mod attributes;
+mod applications;
 mod cluster;
-mod connect;
 mod connections;
 mod controls;
 mod crawl;
 mod debug_mails;
 mod documents;
 mod domain;
-mod exceptions;
 mod first_day;
 mod forms;
-mod groups;
-mod help_desk;
-mod import;
 mod key_import;
-mod leavers;
 mod managed_by_files;
 mod organizations;
 mod overview;
 mod own_pages;
-mod pictures;
-mod provisioning;
 mod search;
 mod tenant_database;
 mod tenant_list;
 mod tenant_texts;
-mod trials;
 mod users;
 mod webhooks;
-mod workloads;
 
 use hellojohn::boot::{Services, console_service};
 use url::Url;

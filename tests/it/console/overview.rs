@@ -3,7 +3,7 @@
 use serde_json::json;
 
 use super::ROOT;
-use crate::api::tenant_roles::SUPPORT;
+use crate::roles::tenant_roles::SUPPORT;
 use crate::world::World;
 
 const OVERVIEW: &str = "/tenants/acme/overview";

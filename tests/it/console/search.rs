@@ -1,7 +1,7 @@
 //! The search field.
 
 use super::ROOT;
-use crate::api::tenant_roles::SUPPORT;
+use crate::roles::tenant_roles::SUPPORT;
 use crate::world::World;
 
 const SEARCH: &str = "/search?tenant_id=acme";

@@ -4,7 +4,7 @@ use axum::http::StatusCode;
 use serde_json::json;
 
 use super::ROOT;
-use crate::harness::sms_gateway::FakeSmsGateway as FakeReceiver;
+use crate::harness::stand_ins::sms_gateway::FakeSmsGateway as FakeReceiver;
 use crate::world::World;
 
 #[tokio::test]

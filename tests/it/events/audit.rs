@@ -302,7 +302,7 @@ async fn an_import_is_one_event_without_its_people() {
     let world = World::new().await;
     let admin = world.admin().await;
     let (captured, guard) = capture();
-    let hash = crate::api::import::BCRYPT;
+    let hash = crate::users::import::BCRYPT;
     let people = json!([
         {"email": "ann@example.com", "password_hash": hash},
         {"email": "root@example.com", "password_hash": hash},

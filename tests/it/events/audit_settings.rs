@@ -6,8 +6,8 @@ use hellojohn_domain::runtime::clock::Clock as _;
 use serde_json::json;
 
 use super::audit::capture;
-use crate::api::tenant_roles::ADMIN;
 use crate::harness::sweeps::make_due;
+use crate::roles::tenant_roles::ADMIN;
 use crate::world::{Choice, TokenPair, World};
 
 const DAY: Duration = Duration::from_hours(24);

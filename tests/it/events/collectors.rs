@@ -8,7 +8,7 @@ use hellojohn_control::documents::CollectorFormat::{Datadog, Elasticsearch, Json
 use hellojohn_domain::runtime::clock::Clock as _;
 use serde_json::{Map, Value, json};
 
-use crate::harness::log_collector::{FakeCollector, POISON};
+use crate::harness::stand_ins::log_collector::{FakeCollector, POISON};
 use crate::world::{World, call, slug};
 
 /// `$2` rows whose `target` is their number. Row 700 is poison, and the last one is late.

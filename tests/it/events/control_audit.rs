@@ -10,7 +10,7 @@ use hellojohn_store::{Dsn, PoolSettings, Pools};
 use serde_json::json;
 
 use crate::harness::audit_rows::{chain, rows};
-use crate::harness::silent_server::dead_dsn;
+use crate::harness::stand_ins::silent_server::dead_dsn;
 use crate::world::World;
 
 /// A world whose cluster writes audit records.

@@ -11,8 +11,8 @@ use sqlx::Executor as _;
 
 use crate::cli::import::{ran, serve};
 use crate::harness::postgres::TestDb;
-use crate::login::session::{cookie_of, credentials};
 use crate::openapi::description::DESCRIBED;
+use crate::sessions::browser::{cookie_of, credentials};
 use crate::world::answer::{TestAnswer, TokenPair, call, send, text_of};
 use crate::world::{Choice, PASSWORD, World, context, slug};
 

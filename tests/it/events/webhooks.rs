@@ -9,11 +9,11 @@ use hellojohn_service::upkeep::AuditCopy;
 use serde_json::{Value, json};
 use tokio::time::{Instant, sleep};
 
-use crate::api::tenant_roles::ADMIN;
-use crate::harness::log_collector::FakeCollector;
 use crate::harness::postgres::TestDb;
-use crate::harness::silent_server::SilentServer;
-use crate::harness::sms_gateway::FakeSmsGateway as FakeReceiver;
+use crate::harness::stand_ins::log_collector::FakeCollector;
+use crate::harness::stand_ins::silent_server::SilentServer;
+use crate::harness::stand_ins::sms_gateway::FakeSmsGateway as FakeReceiver;
+use crate::roles::tenant_roles::ADMIN;
 use crate::world::{World, call, text_of};
 
 const SECRET: &str = "whsec_MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3";

@@ -20,7 +20,7 @@ use super::memory_directory::memory_directory;
 use super::node::until;
 use super::postgres::TestDb;
 use super::process::{BINARY, free_port, pause, start_group};
-use super::slow_link::SlowLink;
+use super::proxies::slow_link::SlowLink;
 
 /// A cluster of three processes.
 pub(crate) struct ProcessCluster {

@@ -12,7 +12,7 @@ use serde_json::json;
 
 use crate::harness::logs::capture;
 use crate::harness::redis::TestRedis;
-use crate::harness::silent_server::dead_dsn;
+use crate::harness::stand_ins::silent_server::dead_dsn;
 use crate::world::{Choice, PASSWORD, TestAnswer, TokenPair, World, call, send};
 
 const WRONG: &str = "wrong wrong wrong";

@@ -16,11 +16,11 @@ const HAS_CREDENTIAL: u8 = 0x40;
 
 #[derive(Clone)]
 pub(crate) struct SoftPasskey {
-    pub(super) key: SigningKey,
+    pub(crate) key: SigningKey,
     pub(crate) id: [u8; 16],
     pub(crate) origin: &'static str,
     pub(super) flags: u8,
-    pub(super) count: u32,
+    pub(crate) count: u32,
     pub(super) encoding: Encoding,
 }
 

@@ -4,7 +4,7 @@ use serde_json::json;
 
 use super::authenticator::SoftPasskey;
 use crate::harness::node::until;
-use crate::harness::sms_gateway::FakeSmsGateway;
+use crate::harness::stand_ins::sms_gateway::FakeSmsGateway;
 use crate::world::mailing::Mailing;
 
 impl Mailing {

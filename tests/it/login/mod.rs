@@ -1,29 +1,16 @@
-//! Registration, login methods, second factors and sessions.
+//! Login methods: passwords, codes by email, passkeys and SAML.
 
-#![expect(clippy::unwrap_used, clippy::panic, reason = "helpers of tests fail the test")]
+#![expect(clippy::unwrap_used, reason = "helpers of tests fail the test")]
 
 mod address;
 pub(crate) mod authenticator;
 mod code_after_password;
 mod events;
-mod logout;
-mod logout_states;
 mod mail_code;
-mod mfa;
 mod own_domains;
 mod passkeys;
 mod password;
-mod refresh;
-mod refresh_cookie;
-mod register;
 mod saml;
-mod saml_providers;
-pub(crate) mod session;
-mod session_ends;
-mod session_tenants;
-mod sms;
-mod social;
-mod two_factor_roles;
 mod username;
 
 use serde_json::{Value, json};

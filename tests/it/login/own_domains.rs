@@ -11,10 +11,10 @@ use serde_json::{Value, json};
 
 use super::ANN;
 use super::authenticator::SoftPasskey;
-use super::saml_providers::answer;
-use crate::api::tenant_roles::ADMIN;
+use crate::federation::saml_providers::answer;
 use crate::mail::delivery::accepting;
 use crate::oauth::{ASK, encoded};
+use crate::roles::tenant_roles::ADMIN;
 use crate::world::answer::send_unchecked;
 use crate::world::mailing::Mailing;
 use crate::world::page_browser::PageBrowser;

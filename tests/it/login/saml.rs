@@ -18,7 +18,7 @@ impl PageBrowser<'_> {
         self.post_saml("sso", "AuthnRequest", attributes, "").await
     }
 
-    pub(super) async fn post_saml(
+    pub(crate) async fn post_saml(
         &mut self,
         page: &str,
         name: &str,
@@ -34,7 +34,7 @@ impl PageBrowser<'_> {
     }
 
     /// The same, up to the answer or the redirect to the login page.
-    pub(super) async fn ask_by_saml(&mut self, attributes: &str) -> VisitedPage {
+    pub(crate) async fn ask_by_saml(&mut self, attributes: &str) -> VisitedPage {
         let taken = self.post_request(attributes).await;
         self.follow(&taken).await
     }

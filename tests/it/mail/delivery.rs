@@ -5,7 +5,7 @@ use std::time::Duration;
 use serde_json::json;
 
 use crate::harness::node::until;
-use crate::harness::smtp::SmtpSink;
+use crate::harness::stand_ins::smtp::SmtpSink;
 use crate::world::mailing::{Mailing, asked, plain};
 use crate::world::{Choice, PASSWORD, World, call};
 

@@ -7,7 +7,7 @@ use axum::http::Request;
 use serde_json::json;
 
 use super::delivery::accepting;
-use crate::harness::smtp::SmtpSink;
+use crate::harness::stand_ins::smtp::SmtpSink;
 use crate::world::mailing::{Mailing, asked, plain};
 use crate::world::{Choice, PASSWORD, TestAnswer, TokenPair, World, call};
 

@@ -9,7 +9,7 @@ use serde_json::json;
 
 use crate::harness::node::until;
 use crate::harness::postgres::TestDb;
-use crate::harness::smtp::{SmtpBehaviour, SmtpSink};
+use crate::harness::stand_ins::smtp::{SmtpBehaviour, SmtpSink};
 use crate::harness::sweeps::swept;
 use crate::world::mailing::{Mailing, asked, plain};
 use crate::world::{Choice, World};

@@ -23,8 +23,8 @@ use tokio::task::JoinHandle;
 use super::{ASK, CALLBACK, VERIFIER, query, value, with};
 use crate::harness::node::until;
 use crate::harness::postgres::TestDb;
-use crate::harness::silent_server::dead_port;
-use crate::login::session::cookie_of;
+use crate::harness::stand_ins::silent_server::dead_port;
+use crate::sessions::browser::cookie_of;
 use crate::world::mailing::Mailing;
 use crate::world::{Choice, ISSUER, PASSWORD, TokenPair, World, part, payload, slug, text_of};
 

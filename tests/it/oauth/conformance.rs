@@ -7,7 +7,7 @@ use hellojohn_control::documents::Alg;
 use serde_json::{Value, json};
 
 use super::{CALLBACK, CHALLENGE, VERIFIER, basic, oauth_error, query, sent, value, with};
-use crate::harness::relying_party::RelyingParty;
+use crate::harness::stand_ins::relying_party::RelyingParty;
 use crate::world::{ISSUER, TestAnswer, World, call, part};
 
 /// A request as the suite makes it: without tenant and PKCE challenge.

@@ -11,8 +11,8 @@ use serde_json::json;
 use sha2::{Digest as _, Sha256};
 
 use super::backchannel::LogoutListener;
-use super::dpop::TestDpopKey;
 use super::{ASK, FORM, basic, encoded, oauth_error, sent, value, with};
+use crate::tokens::dpop::TestDpopKey;
 use crate::world::{TestAnswer, TokenPair, World, call, payload, text_of};
 
 const REALM: &str = "https://sso.example/auth/realms/My%20Shop";

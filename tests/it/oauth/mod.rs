@@ -3,41 +3,30 @@
 #![expect(clippy::unwrap_used, clippy::panic, reason = "helpers of tests fail the test")]
 
 mod answers;
-mod assertion;
 mod authorize;
 pub(crate) mod backchannel;
 mod cited;
-mod claim_sources;
-mod claims_preview;
-mod client_defaults;
+pub(crate) mod client_authentication;
 mod client_exceptions;
 mod code;
 mod conformance;
 mod delegated;
 pub(crate) mod device;
-pub(crate) mod dpop;
 mod errors;
-mod id_token;
 mod introspect;
 mod keycloak_profile;
 mod logout;
-mod paseto;
 mod path_mode;
 mod pushed_requests;
 mod redirect;
 mod refusals;
-mod resources;
 mod revoke;
-mod rotation;
 pub(crate) mod sign_on_races;
-mod spare_keys;
-mod spiffe;
 mod token;
 pub(crate) mod token_exchange;
 mod unsupported;
 pub(crate) mod used_uris;
 mod userinfo;
-pub(crate) mod workload;
 
 use std::time::Duration;
 

@@ -8,8 +8,8 @@ use hellojohn_crypto::jwt::KeyConfirmation;
 use hellojohn_service::oauth::ACCESS_TOKEN_TYPE;
 use serde_json::{Value, json};
 
-use super::dpop::TestDpopKey;
 use super::{ASK, basic, oauth_error, with};
+use crate::tokens::dpop::TestDpopKey;
 use crate::world::{TestAnswer, TokenPair, World, call, payload, text_of};
 
 const ORDERS: &str = "https://orders.example";

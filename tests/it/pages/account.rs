@@ -2,7 +2,7 @@
 
 use serde_json::json;
 
-use crate::login::session::LIVE;
+use crate::sessions::browser::LIVE;
 use crate::world::mailing::Mailing;
 use crate::world::{PASSWORD, World};
 

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use crate::login::session::LIVE;
+use crate::sessions::browser::LIVE;
 use crate::world::{PASSWORD, World};
 
 const CREDENTIALS: [(&str, &str); 2] = [("email", "ann@example.com"), ("password", PASSWORD)];

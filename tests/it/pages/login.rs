@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use serde_json::json;
 
-use crate::login::session::LIVE;
 use crate::oauth::{ASK, CALLBACK, encoded, with};
+use crate::sessions::browser::LIVE;
 use crate::world::{Choice, World};
 
 /// From the client to the login page and back with a code. No other site may frame the page.

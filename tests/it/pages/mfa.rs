@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use crate::login::session::LIVE;
 use crate::oauth::{ASK, with};
+use crate::sessions::browser::LIVE;
 use crate::world::{TokenPair, World};
 
 /// The second factor leads back to the client.

@@ -1,7 +1,7 @@
 //! `/register`
 
-use crate::login::session::LIVE;
 use crate::oauth::{ASK, with};
+use crate::sessions::browser::LIVE;
 use crate::world::{Choice, PASSWORD, World};
 
 const USERS: &str = "SELECT count(*) FROM users";

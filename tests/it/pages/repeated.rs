@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use super::security::{codes, secret, set_up};
-use crate::login::session::LIVE;
+use crate::sessions::browser::LIVE;
 use crate::world::{PASSWORD, World};
 
 const ANN: &str = "ann@example.com";

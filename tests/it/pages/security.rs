@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use crate::login::session::LIVE;
+use crate::sessions::browser::LIVE;
 use crate::world::page_browser::{PageBrowser, VisitedPage};
 use crate::world::{PASSWORD, World};
 

@@ -1,6 +1,6 @@
 //! `/account/sessions`
 
-use crate::login::session::LIVE;
+use crate::sessions::browser::LIVE;
 use crate::world::World;
 
 const PHONE: &str =

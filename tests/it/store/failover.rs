@@ -5,8 +5,8 @@ use std::time::Duration;
 use futures::poll;
 use serde_json::json;
 
-use crate::harness::database_link::{DatabaseLink, watched_pools};
 use crate::harness::node::until;
+use crate::harness::proxies::database_link::{DatabaseLink, watched_pools};
 use crate::harness::sweeps::make_due;
 use crate::oauth::token_exchange::{BILLING, with_two_apis};
 use crate::oauth::{ASK, encoded};

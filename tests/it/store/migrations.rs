@@ -8,7 +8,7 @@ use sqlx::migrate::{Migration, MigrationType};
 use super::{registered, tenant};
 use crate::harness::postgres::TestDb;
 use crate::harness::process::run;
-use crate::harness::silent_server::dead_dsn;
+use crate::harness::stand_ins::silent_server::dead_dsn;
 
 #[tokio::test]
 async fn nodes_that_migrate_at_the_same_moment_all_succeed_and_each_migration_runs_once() {

@@ -14,7 +14,7 @@ use tokio::net::{UnixListener, UnixStream};
 use super::{eventually, life, registered, tenant, user};
 use crate::harness::memory_directory::memory_directory;
 use crate::harness::postgres::TestDb;
-use crate::harness::silent_server::dead_port;
+use crate::harness::stand_ins::silent_server::dead_port;
 
 fn settings() -> PoolSettings {
     PoolSettings { acquire_timeout: Duration::from_millis(500), ..PoolSettings::default() }

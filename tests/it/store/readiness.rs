@@ -13,7 +13,7 @@ use uuid::Uuid;
 use super::{after, eventually, life, registered, tenant};
 use crate::harness::memory_directory::memory_directory;
 use crate::harness::postgres::TestDb;
-use crate::harness::silent_server::dead_dsn;
+use crate::harness::stand_ins::silent_server::dead_dsn;
 
 const SOON: Duration = Duration::from_secs(5);
 

@@ -14,7 +14,7 @@ use url::Url;
 
 use crate::harness::postgres::TestDb;
 use crate::harness::redis::TestRedis;
-use crate::harness::smtp::SmtpSink;
+use crate::harness::stand_ins::smtp::SmtpSink;
 use crate::oauth::backchannel::LogoutListener;
 use crate::oauth::{CALLBACK, basic};
 use crate::world::mailing::{Mailing, plain};

@@ -5,9 +5,9 @@ use serde_json::json;
 use tracing::Instrument as _;
 
 use crate::access::restricted_clients::{make_member, restrict};
-use crate::api::tenant_roles::AUDITOR;
 use crate::events::audit::capture_all;
 use crate::oauth::ASK;
+use crate::roles::tenant_roles::AUDITOR;
 use crate::world::{TokenPair, World, text_of};
 
 const ANN: &str = "ann@example.com";

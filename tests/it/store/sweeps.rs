@@ -13,7 +13,7 @@ use sqlx::Connection as _;
 
 use crate::harness::node::until;
 use crate::harness::postgres::TestDb;
-use crate::harness::silent_server::dead_dsn;
+use crate::harness::stand_ins::silent_server::dead_dsn;
 use crate::harness::sweeps::make_due;
 use crate::world::{Choice, World};
 

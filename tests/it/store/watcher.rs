@@ -11,9 +11,9 @@ use sqlx::{Connection as _, Executor as _, PgConnection};
 use tokio_util::sync::CancellationToken;
 
 use super::{eventually, registered, tenant};
-use crate::harness::database_link::{DatabaseLink, watched_pools};
 use crate::harness::memory_directory::memory_directory;
 use crate::harness::postgres::TestDb;
+use crate::harness::proxies::database_link::{DatabaseLink, watched_pools};
 
 const SOON: Duration = Duration::from_secs(1);
 

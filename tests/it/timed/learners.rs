@@ -8,8 +8,8 @@ use std::time::Duration;
 use serde_json::json;
 use tokio::task::JoinHandle;
 
-use crate::cluster::learners::{grow, metrics_of};
-use crate::cluster::node_list::{form_from_list, list_with_learners, wait_for_voters};
+use crate::cluster::members::learners::{grow, metrics_of};
+use crate::cluster::members::node_list::{form_from_list, list_with_learners, wait_for_voters};
 use crate::cluster::{login, make_acme, person, wait_everywhere};
 use crate::harness::api::NodeApi;
 use crate::harness::cluster::{NAMES, ProcessCluster};

@@ -2,7 +2,7 @@
 
 use serde_json::{Map, Value, json};
 
-use crate::api::sources::{insert_organizations, provider_of};
+use crate::sources::administration::{insert_organizations, provider_of};
 use crate::world::World;
 
 /// The user and system time of this process, in clock ticks.

@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 
 use super::{Choice, TestAnswer, World};
 use crate::harness::node::until;
-use crate::harness::smtp::{Received, SmtpSink};
+use crate::harness::stand_ins::smtp::{Received, SmtpSink};
 
 /// A mail server, and a world whose tenants mail through it.
 pub(crate) struct Mailing {

@@ -5,8 +5,8 @@ use hellojohn_service::access::{AccessPoint, AccessRefusal};
 use serde_json::json;
 
 use super::{CALLED, Matrix, RESOURCE, Reason, is_open};
-use crate::access::api_keys::key_on;
 use crate::access::forward_auth::{SITE, ask_as_proxy};
+use crate::sessions::api_keys::key_on;
 use crate::world::page_browser::PageBrowser;
 
 /// What the form of `/account/keys` needs beside a name.

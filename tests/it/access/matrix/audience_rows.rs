@@ -9,8 +9,8 @@ use serde_json::{Value, json};
 
 use super::Matrix;
 use crate::access::apis::WIKI;
-use crate::api::tenant_roles::AUDITOR;
 use crate::oauth::{ASK, CALLBACK, encoded, with};
+use crate::roles::tenant_roles::AUDITOR;
 use crate::world::TokenPair;
 use crate::world::page_browser::PageBrowser;
 

@@ -6,7 +6,7 @@ use serde_json::json;
 
 use super::{Matrix, Reason, email_of, is_open};
 use crate::access::password_grant::script_client;
-use crate::oauth::dpop::TestDpopKey;
+use crate::tokens::dpop::TestDpopKey;
 use crate::world::{PASSWORD, TokenPair};
 
 const KEY: TestDpopKey = TestDpopKey(1);

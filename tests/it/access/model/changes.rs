@@ -10,7 +10,7 @@ use super::cast::{Actor, Company, RoleSource};
 use super::rights::{Switch, names};
 use super::stage::Stage;
 use super::step::Step;
-use crate::api::tenant_roles::AUDITOR;
+use crate::roles::tenant_roles::AUDITOR;
 
 /// The step's `is_on` gives the direction.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

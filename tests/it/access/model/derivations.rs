@@ -9,11 +9,11 @@ use super::logins::{Login, code_in};
 use super::rights::{AuthRequest, Credential, Kind, PROD, Rules, Switch};
 use super::stage::{SESSION_COOKIE, Stage, pick};
 use super::step::{Action, Step};
-use crate::access::api_keys::key_on;
 use crate::access::forward_auth::enter_site;
 use crate::oauth::device::TestDevice;
 use crate::oauth::token_exchange::TestActor;
 use crate::oauth::{ASK, CALLBACK, encoded, with};
+use crate::sessions::api_keys::key_on;
 use crate::world::text_of;
 
 /// It is never fetched, because the client has the redirect URI.

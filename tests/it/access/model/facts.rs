@@ -6,7 +6,7 @@ use serde::Deserialize;
 use sqlx::PgConnection;
 
 use super::rights::Names;
-use crate::api::tenant_roles::AUDITOR;
+use crate::roles::tenant_roles::AUDITOR;
 
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
 pub(super) struct StoredAccount {

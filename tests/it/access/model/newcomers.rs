@@ -9,10 +9,10 @@ use super::grants::Widening;
 use super::rights::{Kind, Rules, names};
 use super::stage::{SESSION_COOKIE, Stage};
 use super::step::Step;
-use crate::api::tenant_roles::SUPPORT;
 use crate::login::LOGIN;
 use crate::login::authenticator::SoftPasskey;
 use crate::oauth::{ASK, with};
+use crate::roles::tenant_roles::SUPPORT;
 use crate::world::PASSWORD;
 use crate::world::page_browser::PageBrowser;
 

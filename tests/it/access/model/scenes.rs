@@ -28,7 +28,7 @@ use super::users::UserStep::{
     self, AddPasskey, ChangeEmail, Confirm, CreateOrganization, DeleteAccount, Disconnect, Invite, Join,
     Leave, Link, LogOut, LogOutEverywhere, RemoveMember, SetRole, Totp, WithdrawInvitation,
 };
-use crate::api::tenant_roles::AUDITOR;
+use crate::roles::tenant_roles::AUDITOR;
 
 const PRIVILEGED: AuthRequest = AuthRequest("web", "openid account sys:admin", &[]);
 const OFFLINE: AuthRequest = AuthRequest("web", "sys:admin offline_access", &[]);

@@ -6,7 +6,7 @@ use super::accounts::Author;
 use super::cast::{Company, RoleSource};
 use super::stage::{Stage, pick};
 use super::step::Step;
-use crate::api::scim::patch;
+use crate::sources::scim::patch;
 use crate::world::{TestAnswer, text_of};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -14,9 +14,9 @@ use super::rights::{MAX_AGE, PROD, REPORTS, Rules, Switch, TEST};
 use super::stage::{Agreement, Servers, Stage};
 use super::traffic::Traffic;
 use crate::access::forward_auth::SITE;
-use crate::api::scim::Source;
-use crate::harness::identity_provider::{CLIENT, FakeProvider, SECRET};
+use crate::harness::stand_ins::identity_provider::{CLIENT, FakeProvider, SECRET};
 use crate::oauth::CALLBACK;
+use crate::sources::scim::Source;
 use crate::world::mailing::Mailing;
 
 /// `password` includes the providers of the organizations.

@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 use tower::ServiceExt as _;
 
 use crate::harness::node::{TestNode, send};
-use crate::harness::silent_server::SilentServer;
+use crate::harness::stand_ins::silent_server::SilentServer;
 
 #[tokio::test]
 async fn the_global_documents_name_the_configured_issuer_whatever_the_host() {

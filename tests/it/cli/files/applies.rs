@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 
 use super::{Checkout, SECRET, assert_has};
-use crate::api::tenant_roles::ADMIN;
+use crate::roles::tenant_roles::ADMIN;
 use crate::world::slug;
 
 const APPLY: &str = "/v1/admin/tenants/acme/apply";

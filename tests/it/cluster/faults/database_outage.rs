@@ -6,11 +6,11 @@ use futures::StreamExt as _;
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use serde_json::json;
 
-use crate::cluster::database_outage::{ANN, linked_cluster, wait_for_statuses};
+use crate::cluster::databases::outage::{ANN, linked_cluster, wait_for_statuses};
 use crate::cluster::{login, person, wait_everywhere};
 use crate::harness::cluster::NAMES;
-use crate::harness::database_link::DatabaseLink;
 use crate::harness::postgres::TestDb;
+use crate::harness::proxies::database_link::DatabaseLink;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn five_thousand_requests_take_little_memory_and_no_place_of_another_tenant() {

@@ -11,7 +11,7 @@ use crate::cluster::{PASSWORD, login, make_acme, person, wait_everywhere};
 use crate::harness::api::{NodeAnswer, NodeApi};
 use crate::harness::cluster::{NAMES, ProcessCluster};
 use crate::harness::process::free_port;
-use crate::harness::silent_server::SilentServer;
+use crate::harness::stand_ins::silent_server::SilentServer;
 
 /// Clients of each dead tenant at each node.
 const CLIENTS: usize = 10;

@@ -25,10 +25,10 @@ use crate::harness::api::{NodeAnswer, NodeApi};
 use crate::harness::cluster::{
     NAMES, PATIENCE, ProcessCluster, SECRETBOX_MASTER_KEY, SIGNING_MASTER_KEY, tree,
 };
-use crate::harness::identity_provider::{CLIENT, FakeProvider, SECRET};
 use crate::harness::node::until;
 use crate::harness::postgres::TestDb;
 use crate::harness::process::run;
+use crate::harness::stand_ins::identity_provider::{CLIENT, FakeProvider, SECRET};
 use crate::harness::totp::totp;
 
 /// The signing master key and the secretbox master key.

@@ -16,7 +16,7 @@ use crate::harness::browser::Browser;
 use crate::harness::cluster::{NAMES, ProcessCluster};
 use crate::harness::memory_directory::memory_directory;
 use crate::harness::process::{NodeProcess, free_port, start_group};
-use crate::harness::round_robin::RoundRobin;
+use crate::harness::proxies::round_robin::RoundRobin;
 
 const PROGRAM: &str = "/usr/sbin/apache2";
 const MODULES: &str = "/usr/lib/apache2/modules";

@@ -7,7 +7,7 @@ use hellojohn_domain::runtime::clock::{Clock as _, SystemClock};
 use super::app::WELCOME;
 use super::{BrowserTestNode, PASSWORD};
 use crate::harness::browser::Browser;
-use crate::harness::round_robin::RoundRobin;
+use crate::harness::proxies::round_robin::RoundRobin;
 use crate::harness::totp::totp;
 
 const ANN: &str = "ann@example.com";

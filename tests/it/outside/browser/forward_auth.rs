@@ -18,7 +18,7 @@ use crate::harness::browser::Browser;
 use crate::harness::cluster::ProcessCluster;
 use crate::harness::process::{NodeProcess, free_port, run, start_group};
 use crate::harness::programs::{CADDY, TRAEFIK};
-use crate::harness::round_robin::RoundRobin;
+use crate::harness::proxies::round_robin::RoundRobin;
 
 const ACME: &str = "/v1/admin/tenants/acme";
 const MEMBER: &str = "ann@example.com";

@@ -31,7 +31,7 @@ use crate::harness::cluster::{NAMES, ProcessCluster, SECRETBOX_MASTER_KEY, SIGNI
 use crate::harness::node::WRITE_TIMEOUT_MS;
 use crate::harness::postgres::TestDb;
 use crate::harness::process::{BINARY, free_port, run, start_process};
-use crate::harness::round_robin::RoundRobin;
+use crate::harness::proxies::round_robin::RoundRobin;
 use crate::harness::totp::totp;
 
 const PASSWORD: &str = "correct horse battery";

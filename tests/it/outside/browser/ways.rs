@@ -8,9 +8,9 @@ use super::{BrowserTestNode, PASSWORD};
 use crate::harness::browser::Browser;
 use crate::harness::cluster::{NAMES, ProcessCluster};
 use crate::harness::directory::{DIRECTORY_PASSWORD, OpenLdap};
-use crate::harness::round_robin::RoundRobin;
-use crate::harness::sms_gateway::FakeSmsGateway;
-use crate::harness::smtp::SmtpSink;
+use crate::harness::proxies::round_robin::RoundRobin;
+use crate::harness::stand_ins::sms_gateway::FakeSmsGateway;
+use crate::harness::stand_ins::smtp::SmtpSink;
 
 const ANN: &str = "ann@example.com";
 /// A virtual authenticator answers the list below the address field by itself. This lets a test choose when it is offered.

@@ -14,7 +14,7 @@ use crate::cluster::{PASSWORD, wait_everywhere};
 use crate::harness::api::NodeApi;
 use crate::harness::cluster::{NAMES, ProcessCluster};
 use crate::harness::process::free_port;
-use crate::harness::round_robin::RoundRobin;
+use crate::harness::proxies::round_robin::RoundRobin;
 use crate::harness::user_agent::UserAgent;
 
 /// The resource for which access tokens can be requested.

@@ -14,7 +14,7 @@ use crate::cluster::wait_everywhere;
 use crate::harness::cluster::ProcessCluster;
 use crate::harness::node::until;
 use crate::harness::process::free_port;
-use crate::harness::scim_server::SCIM_SERVER_TOKEN;
+use crate::harness::stand_ins::scim_server::SCIM_SERVER_TOKEN;
 use crate::outside::ldap::provisioning::follow_a_user_of_openldap;
 
 const ACME: &str = "/v1/admin/tenants/acme";

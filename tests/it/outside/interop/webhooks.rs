@@ -11,7 +11,7 @@ use tokio::time::{Instant, sleep};
 use super::runtimes::ProgramRuntime;
 use crate::cluster::wait_everywhere;
 use crate::harness::cluster::ProcessCluster;
-use crate::harness::sms_gateway::FakeSmsGateway as FakeReceiver;
+use crate::harness::stand_ins::sms_gateway::FakeSmsGateway as FakeReceiver;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_standards_library_accepts_both_secrets_of_a_rotation() {

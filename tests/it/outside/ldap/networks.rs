@@ -4,8 +4,8 @@ use serde_json::json;
 
 use super::setup_link::TOKEN;
 use crate::access::ACME;
-use crate::api::tenant_roles::ADMIN;
 use crate::harness::directory::OpenLdap;
+use crate::roles::tenant_roles::ADMIN;
 use crate::world::mailing::Mailing;
 
 #[tokio::test]

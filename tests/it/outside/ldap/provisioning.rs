@@ -4,7 +4,7 @@ use serde_json::json;
 
 use crate::api::provisioning::{ProvisionedWiki, remote_resource};
 use crate::harness::directory::{DIRECTORY_PASSWORD, OpenLdap};
-use crate::harness::scim_server::FakeScimServer;
+use crate::harness::stand_ins::scim_server::FakeScimServer;
 use crate::world::mailing::Mailing;
 
 const ENTRY: &str = "dn: uid=ada,dc=corp,dc=example\nchangetype: modify\n";

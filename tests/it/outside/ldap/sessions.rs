@@ -3,8 +3,8 @@
 use serde_json::json;
 
 use crate::access::ACME;
-use crate::api::tenant_roles::AUDITOR;
 use crate::harness::directory::{DIRECTORY_PASSWORD, OpenLdap};
+use crate::roles::tenant_roles::AUDITOR;
 use crate::world::TokenPair;
 use crate::world::mailing::Mailing;
 

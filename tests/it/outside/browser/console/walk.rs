@@ -7,8 +7,8 @@ use serde_json::json;
 use crate::harness::browser::{Browser, ENTER};
 use crate::harness::cluster::{NAMES, ProcessCluster};
 use crate::harness::node::until;
-use crate::harness::round_robin::RoundRobin;
-use crate::harness::smtp::SmtpSink;
+use crate::harness::proxies::round_robin::RoundRobin;
+use crate::harness::stand_ins::smtp::SmtpSink;
 use crate::outside::browser::PASSWORD;
 use crate::outside::browser::look::Looks;
 

@@ -1,0 +1,8 @@
+//! Three nodes whose PostgreSQL or Redis fails, moves or migrates.
+
+mod migrate_command;
+pub(crate) mod outage;
+mod postgres_crash;
+mod redis_killed;
+mod tenant_moves;
+mod user_databases;

@@ -1,0 +1,51 @@
+//! What load balancers see during an outage of PostgreSQL.
+
+use crate::cluster::{login, make_acme, person, wait_everywhere};
+use crate::harness::cluster::{NAMES, ProcessCluster};
+use crate::harness::node::until;
+use crate::harness::proxies::database_link::DatabaseLink;
+
+pub(crate) const ANN: &str = "ann@example.test";
+
+/// Each node reaches the database through a link of its own.
+pub(crate) async fn linked_cluster() -> (ProcessCluster, Vec<DatabaseLink>) {
+    let (mut cluster, mut links) = (ProcessCluster::prepare().await, Vec::new());
+    for name in NAMES {
+        let link = DatabaseLink::to(cluster.db.as_ref().unwrap()).await;
+        cluster.nodes.get_mut(name).unwrap().env.insert("STORAGE_DSN".to_owned(), link.dsn());
+        links.push(link);
+    }
+    // No request of these tests ends because its wait does.
+    cluster.set("HTTP_REQUEST_TIMEOUT", "5m");
+    cluster.set("HTTP_READ_HEADER_TIMEOUT", "1m");
+    cluster.start_all_steady().await;
+    wait_everywhere(&cluster, make_acme(&cluster, &cluster.mint_token()).await).await;
+    cluster.api(NAMES[0]).post("/v1/auth/register", person(ANN)).await.expect(201);
+    (cluster, links)
+}
+
+pub(crate) async fn wait_for_statuses(cluster: &ProcessCluster, path: &str, statuses: [u16; 3]) {
+    for (name, status) in NAMES.into_iter().zip(statuses) {
+        let api = cluster.api(name);
+        until(&format!("{path} of {name} is {status}"), || async { api.get(path).await.status == status })
+            .await;
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_node_leaves_the_load_balancer_only_if_another_can_do_better() {
+    let (cluster, links) = linked_cluster().await;
+    links.iter().for_each(DatabaseLink::freeze);
+    wait_for_statuses(&cluster, "/readyz", [503; 3]).await;
+    wait_for_statuses(&cluster, "/readyz?for=lb", [200; 3]).await;
+    let cut_off = cluster.api(NAMES[0]);
+    assert_ne!(cut_off.get("/readyz?for=lb").await.json()["checks"]["db"], "ok");
+
+    links[2].start();
+    wait_for_statuses(&cluster, "/readyz?for=lb", [503, 503, 200]).await;
+    assert_eq!(cut_off.post("/v1/auth/login", person(ANN)).await.code(), "storage_unavailable");
+
+    links[..2].iter().for_each(DatabaseLink::start);
+    wait_for_statuses(&cluster, "/readyz", [200; 3]).await;
+    login(&cut_off, ANN).await;
+}

@@ -1,0 +1,9 @@
+//! The pages of applications, APIs and workloads.
+
+mod access_lists;
+mod apis;
+mod connect;
+mod exceptions;
+mod provisioning;
+mod trials;
+mod workloads;

@@ -1,0 +1,28 @@
+//! The tab of an application for outbound SCIM.
+
+use serde_json::json;
+
+use crate::api::provisioning::ProvisionedWiki;
+use crate::console::ROOT;
+use crate::harness::stand_ins::scim_server::{FakeScimServer, SCIM_SERVER_TOKEN};
+use crate::world::World;
+
+#[tokio::test]
+async fn outbound_scim_is_set_up_started_and_removed() {
+    const TAB: &str = "/tenants/acme/applications/wiki/provisioning";
+    let (world, server) = (World::with_console().await, FakeScimServer::start().await);
+    let (mut root, _) = world.in_console("local", ROOT).await;
+    world.put_client("acme", "wiki", json!({"access": {"allow": ["staff"]}})).await;
+    let ann = world.session("acme", "ann@example.com").await.claims().sub;
+    world.change_role(&world.root(), &ann, json!({"add": ["staff"]})).await;
+    root.visit(TAB).await.says(200, "No outbound SCIM");
+    let fields = [("url", server.url.as_str()), ("token", SCIM_SERVER_TOKEN)];
+    root.fill_in(&format!("{TAB}/settings"), &fields).await.says(200, "no confirmed email address");
+    world.sql("UPDATE users SET email_verified = true").await;
+    root.fill_in(TAB, &[]).await.says(200, "Running");
+    ProvisionedWiki { world: &world }.settle().await;
+    root.visit(TAB).await.says(200, "ann@example.com");
+    assert_eq!(server.all("Users").len(), 1);
+    root.fill_in("/tenants/acme/do/delete_provisioning?of=wiki", &[]).await.says(200, "No outbound SCIM");
+    world.end().await;
+}

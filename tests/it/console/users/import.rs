@@ -1,0 +1,64 @@
+//! The import of a file in the console.
+
+use serde_json::json;
+use url::Url;
+
+use crate::console::{CONSOLE, ROOT};
+use crate::world::World;
+use crate::world::page_browser::{PageBrowser, VisitedPage};
+
+const IMPORT: &str = "/tenants/acme/import";
+const PEOPLE: &str = "SELECT count(*) FROM users WHERE tenant = 'acme'";
+
+impl PageBrowser<'_> {
+    async fn upload(&mut self, file: &str) -> VisitedPage {
+        let hidden = self.visit(IMPORT).await.hidden();
+        let part = |names: &str, content: &str| {
+            format!("--cut\r\nContent-Disposition: form-data; {names}\r\n\r\n{content}\r\n")
+        };
+        let body = part("name=\"form_token\"", &hidden[0].1)
+            + &part("name=\"file\"; filename=\"staff.csv\"", file)
+            + "--cut--\r\n";
+        let url = Url::parse(&format!("{CONSOLE}{IMPORT}")).unwrap();
+        self.exchange("POST", url, &[("content-type", "multipart/form-data; boundary=cut")], &body).await
+    }
+}
+
+#[tokio::test]
+async fn a_preview_changes_nothing_and_the_import_does_what_it_showed() {
+    let world = World::with_console().await;
+    let (mut browser, _) = world.in_console("local", ROOT).await;
+    let file = "\u{feff}E-Mail;Last Name;Desk\r\nann@example.com;<b>Müller;4\r\nno address;Roe;5\r\nbob@example.com;Hara;6\r\n";
+    let preview = browser.upload(file).await;
+    for words in ["This is a preview", "&lt;b&gt;Müller", "Line 3", "<code>Desk</code>"] {
+        preview.says(200, words);
+    }
+    assert_eq!(world.count(PEOPLE).await, 0);
+    browser.send_to(IMPORT, &preview, &[("import", "1")]).await.says(200, "The file is imported");
+    assert_eq!(world.count(PEOPLE).await, 2);
+    browser.upload(file).await.says(200, "Already there <strong>2<");
+
+    let many: String = (0..600).map(|number| format!("{number}@example.com,{}\n", "x".repeat(150))).collect();
+    let large = browser.upload(&format!("email,surname\n{many}0@example.com,Other\n")).await;
+    for words in ["New accounts <strong>600<", "Line 602", "Choose the same file once more"] {
+        large.says(200, words);
+    }
+    browser.upload("").await.says(422, "has no users in it");
+    browser.upload("<users/>").await.says(422, "is neither JSON nor");
+    browser
+        .upload(&format!("email\n{}", "a@example.com\n".repeat(5001)))
+        .await
+        .says(422, "hellojohn users import");
+    world.end().await;
+}
+
+#[tokio::test]
+async fn the_console_imports_the_columns_of_attributes() {
+    let world = World::with_console().await;
+    world.declare_attributes().await;
+    let (mut browser, _) = world.in_console("local", ROOT).await;
+    let preview = browser.upload("email,Floor,custom.tools\nann@example.com,2,Git;Wiki\n").await;
+    browser.send_to(IMPORT, &preview, &[("import", "1")]).await.says(200, "The file is imported");
+    assert_eq!(world.first_users_attributes().await, json!({"floor": 2, "tools": ["Git", "Wiki"]}));
+    world.end().await;
+}

@@ -1,0 +1,9 @@
+//! Servers and applications on loopback that stand in for those of others.
+
+pub(crate) mod identity_provider;
+pub(crate) mod log_collector;
+pub(crate) mod relying_party;
+pub(crate) mod scim_server;
+pub(crate) mod silent_server;
+pub(crate) mod sms_gateway;
+pub(crate) mod smtp;

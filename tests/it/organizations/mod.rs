@@ -1,0 +1,9 @@
+//! Organizations: their members, owners and roles, and logins in them.
+
+#![expect(clippy::unwrap_used, reason = "helpers of tests fail the test")]
+
+mod accounts;
+pub(crate) mod administration;
+mod logins;
+mod owners;
+mod roles;

@@ -1,0 +1,14 @@
+//! Browser sessions, refresh tokens and API keys, from their start to their end.
+
+#![expect(clippy::unwrap_used, clippy::panic, reason = "helpers of tests fail the test")]
+
+pub(crate) mod api_keys;
+pub(crate) mod browser;
+mod browser_ends;
+mod browser_tenants;
+mod changed_rules;
+mod instant_logout;
+mod logout;
+mod logout_states;
+mod refresh;
+mod refresh_cookie;

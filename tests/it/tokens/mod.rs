@@ -1,0 +1,14 @@
+//! The claims, formats and keys of tokens.
+
+#![expect(clippy::unwrap_used, reason = "helpers of tests fail the test")]
+
+mod bearer;
+mod claim_sources;
+mod claims_preview;
+mod client_defaults;
+pub(crate) mod dpop;
+mod id_token;
+mod paseto;
+mod resources;
+mod rotation;
+mod spare_keys;

@@ -1,0 +1,13 @@
+//! What administrators do with the accounts of a tenant.
+
+#![expect(clippy::unwrap_used, reason = "helpers of tests fail the test")]
+
+mod administration;
+mod attributes;
+mod consents;
+mod filters;
+pub(crate) mod import;
+mod import_exports;
+mod invitations;
+mod stats;
+mod usernames;
