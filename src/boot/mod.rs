@@ -14,6 +14,7 @@ mod node_list;
 pub mod private_postgres;
 mod process_metrics;
 mod raft;
+mod released_log_targets;
 pub mod run;
 pub mod schema;
 pub mod services;

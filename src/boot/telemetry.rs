@@ -15,6 +15,7 @@ use tracing_subscriber::registry::LookupSpan;
 use tracing_subscriber::util::SubscriberInitExt as _;
 use tracing_subscriber::{EnvFilter, Layer, Registry};
 
+use super::released_log_targets::with_present_names;
 use super::traces::Traces;
 
 /// Log target of security events.
@@ -59,7 +60,7 @@ where
         .is_ok_and(|filter| filter.max_level_hint().is_some_and(|most| most <= LevelFilter::WARN));
     // openraft logs every heartbeat at level info.
     let openraft = if quiet { "" } else { "openraft=warn," };
-    let filter = EnvFilter::try_new(format!("{AUDIT}=info,{openraft}{}", with_crate_names(level)))
+    let filter = EnvFilter::try_new(format!("{AUDIT}=info,{openraft}{}", with_present_names(level.as_str())))
         .unwrap_or_else(|_| EnvFilter::new("info"));
     let wants_retries = level.as_str().contains("openraft");
     // Dynamic, so that each event is asked about. A cached answer loses the event that follows a refused `log_enabled!`.
@@ -90,21 +91,6 @@ fn is_raft_retry(event: &Metadata<'_>) -> bool {
         "openraft::core::raft_core" => event.fields().field("target").is_some(),
         _ => false,
     }
-}
-
-/// A filter with the module names of a release keeps its meaning. Version 0.1 was one crate, so its targets began with `hellojohn::`.
-fn with_crate_names(level: &LogLevel) -> String {
-    let mut filter = level.as_str().to_owned();
-    for name in ["cluster", "config", "crypto", "domain", "http", "service", "store", "texts"] {
-        filter = filter.replace(&format!("hellojohn::{name}"), &format!("hellojohn_{name}"));
-    }
-    for name in ["mail", "outbound", "providers", "saml"] {
-        filter = filter.replace(&format!("hellojohn::{name}"), &format!("hellojohn_connectors::{name}"));
-    }
-    for (old, new) in [("catalogue", "control_plane"), ("people", "users")] {
-        filter = filter.replace(&format!("_service::{old}"), &format!("_service::{new}"));
-    }
-    filter
 }
 
 #[cfg(test)]
@@ -204,6 +190,21 @@ mod tests {
         assert_eq!(lines("warn,hellojohn::store=debug"), 0);
         let log = || tracing::debug!(target: "hellojohn_service::control_plane::keys", "of a renamed module");
         assert_eq!(captured("warn,hellojohn_service::catalogue=debug", "text", log).lines().count(), 1);
+    }
+
+    #[test]
+    fn a_moved_module_keeps_the_level_of_its_released_name() {
+        let log = || tracing::debug!(target: "hellojohn_service::federation::start", "of a moved module");
+        for (level, lines) in [
+            ("warn,hellojohn_service::login=debug", 1),
+            ("warn,hellojohn::service::login::federation=debug", 1),
+            ("warn,hellojohn_service::login=debug,hellojohn_service::login::federation=warn", 0),
+            ("debug,hellojohn_service::login=off", 0),
+            ("warn,hellojohn_service::login=warn,hellojohn_service::federation=debug", 1),
+            ("warn,hellojohn_service::users=debug", 0),
+        ] {
+            assert_eq!(captured(level, "text", log).lines().count(), lines, "{level}");
+        }
     }
 
     /// sqlx asks so after each statement, as soon as any module has the level debug.

@@ -8,7 +8,6 @@ const MAX_FILES: usize = 28;
 
 /// These may have more files, because each is a list of like things.
 const LISTS: &[(&str, &str)] = &[
-    ("raft/control/src/documents", "a file for each document or part of one"),
     ("src/api/operations", "a file for each resource of the API"),
     ("src/http/api/admin", "a file for each resource of the admin API"),
 ];
