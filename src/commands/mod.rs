@@ -1,6 +1,10 @@
 //! The tree of all commands, and the commands that need the whole tree or the start of a node.
 //!
-//! The other commands are in `hellojohn-cli` and `hellojohn-host`.
+//! A command has one file, with its options, its help and its work. `tree` lists the top-level commands.
+//!
+//! The other commands are in `hellojohn-cli` and `hellojohn-host`. `hellojohn-cli` depends on neither the services nor the
+//! store, so it compiles beside them. The groups `admin`, `users`, `cluster` and `databases` have commands in both crates.
+//! The group's enum in `host` includes the one in `cli`, so a new command of a group changes only its own crate.
 
 pub mod args;
 pub mod completions;

@@ -3,6 +3,16 @@
 //! Pages read and write through the administrators' API of this process, so rights, forwarding to the leader, conditions and
 //! audit are those of the API. They need no script, load nothing from elsewhere and cannot be framed, except the two
 //! previews that the console frames itself.
+//!
+//! A request for a page takes these steps:
+//! 1. `frame/visit.rs` checks the session and the form's token. It asks for a recent login where the route declares one. The
+//!    forms of tenants, clients and groups decide by the `FieldClass` of each changed field.
+//! 2. The page calls the admin API with the administrator's rights (`frame/api.rs`). It uses the operations and types of
+//!    `hellojohn-api`, and names the fields of tenants and clients with `field!`.
+//! 3. `forms/` makes a form from the declaration of its document. Labels and help are in `src/texts/fields/`.
+//! 4. `frame/render.rs` renders a template. A missing value is an error.
+//!
+//! The overview is counted from the audit when an administrator opens it, so a login writes nothing for it.
 
 // The futures of pages nest those of the services, and the compiler follows them to prove that they are `Send`.
 #![recursion_limit = "256"]

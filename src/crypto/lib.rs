@@ -1,6 +1,7 @@
 //! Passwords, sealed values, signatures, tokens and types for secrets.
 //!
-//! All cryptography of the product is here. The crate gets configuration, clock and random source from its callers.
+//! TLS, XML signatures and simple hashes are in the crates that need them. All other cryptography of the product is here.
+//! The crate gets configuration, clock and random source from its callers.
 //! It puts no secret into errors, `Debug` output or metric labels.
 
 pub mod address_code;

@@ -1,4 +1,7 @@
 //! Plain types and rules. Knows no I/O.
+//!
+//! The folders are subjects, such as `sessions/`. A subject has the same name in `hellojohn-service` and in the store.
+//! `runtime/` and `values/` serve all subjects, and `applications/` has the presets of clients.
 
 pub mod accounts;
 pub mod applications;

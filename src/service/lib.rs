@@ -1,6 +1,9 @@
 //! The use cases. Decisions are made here, without HTTP, SQL or openraft.
 //!
 //! A service answers with [`Error`], and the HTTP crate translates it.
+//!
+//! Each folder is a subject. A folder may use only those before it in the order of `tests/it/layers/service_order.rs`.
+//! `docs/develop/architecture.md` lists them.
 
 pub mod access;
 pub mod accounts;

@@ -1,5 +1,7 @@
 //! One pass over the files: writes what changed between two views, or scans all of them. Writes are collected, so that
 //! their fsyncs run in parallel. An error ends the work on one file, not the pass.
+//!
+//! `Pass::prepare_if_changed` writes a temporary file, and `Pass::finish` renames it.
 
 use std::collections::{BTreeSet, HashMap};
 use std::ffi::{OsStr, OsString};

@@ -1,4 +1,6 @@
 //! `hellojohn backup`, `backup verify` and `restore`: the control plane and all databases in one encrypted archive.
+//!
+//! A backup streams a snapshot and each database's dump through `src/crypto/backup_stream.rs`.
 
 mod archive;
 mod choice;

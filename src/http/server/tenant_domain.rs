@@ -1,6 +1,9 @@
 //! Requests at a tenant's own domain. The host only selects the tenant: URLs are made from its document.
 //!
 //! `X-Forwarded-Host` is not read, because a caller could choose it wherever a proxy passes it on.
+//!
+//! The tenant is found by `Host`, and put into the `TaskContext`. During that request, `ControlPlane::view` contains only this
+//! tenant, so no route needs a check of its own. `TaskContext::carry` takes the tenant along into another task.
 
 use std::sync::Arc;
 

@@ -1,4 +1,7 @@
 //! How long a decision holds. It is made again with the roles that each expiry leaves, so no rule is repeated here.
+//!
+//! This limits the lifetime of tokens. Statements leave out expired roles by reading `live_roles` or `held_roles`, by the
+//! node's clock. The job that removes them is in `src/service/users/expiry.rs`.
 
 use hellojohn_control::Timestamp;
 use hellojohn_domain::roles::expiry::earlier_expiry;

@@ -1,4 +1,6 @@
 //! The parts of the decision that are about login methods: which ones a tenant and a client have, and which ones open an account.
+//!
+//! `source_reaches` limits the accounts that an organization's source can open.
 
 use hellojohn_control::TenantEntry;
 use hellojohn_control::documents::{Client, SocialProvider, SourceKey, SourceKind, Tenant, source_name};

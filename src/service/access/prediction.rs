@@ -1,4 +1,6 @@
 //! Says who gains and who loses access by a change. It runs the decision on the present and on the future state.
+//!
+//! The decision runs once for each cohort of users with the same facts.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;

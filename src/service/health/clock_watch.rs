@@ -1,6 +1,8 @@
 //! Keeps one wrong clock from deleting rows, and takes its node out of traffic.
 //!
 //! A node and the primary often share a machine. So in a cluster, the database's clock is no second opinion.
+//!
+//! Expired rows are deleted by the `DeletionClock`. The nodes' clocks travel in their heartbeats.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};

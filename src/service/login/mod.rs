@@ -1,5 +1,5 @@
 //! Logins: how users get a session, with a password, a directory, a passkey or a code by mail. `sequence` has the steps that
-//! every login goes through, also those of `federation` and `registration`.
+//! every login goes through, also those of `federation` and `registration`. `terms` says who must accept the tenant's terms.
 //!
 //! A login with a password takes these steps:
 //! 1. It reads the tenant and the client from the control plane's state in memory. `AccessPolicy` checks that they allow passwords.

@@ -1,4 +1,6 @@
 //! Starts, checks and describes API keys.
+//!
+//! A key is a row of `token_families` without refresh tokens.
 
 use std::net::IpAddr;
 use std::sync::Arc;

@@ -2,6 +2,9 @@
 //!
 //! A login decides whether a session starts. Every later use of one asks the access policy again.
 //!
+//! `logout` ends the sessions of tokens, and `browser` those of cookies. The sweep keeps an expired browser session while a
+//! logout has work in it.
+//!
 //! Every cause of a session's end uses the statements in `refresh_tokens.rs` and `browser_sessions.rs` of
 //! `src/store/pg/sessions/`. The same statements queue the logout notices for applications in `logout_outbox`.
 //!

@@ -3,6 +3,9 @@
 //! Tokens are signed only with the active key of the tenant's key set and the chosen algorithm. The claim `custom`
 //! is only for tenants that may administer.
 //!
+//! `SigningKeyHandle::sign` in `src/crypto/signer.rs` makes the signature. `source_values` gives their values to claims, SAML
+//! attributes and the headers of proxies.
+//!
 //! `authenticator` verifies the access tokens that callers present. A node caches only which signatures are valid, so a
 //! revocation counts at once.
 //!

@@ -2,6 +2,10 @@
 //!
 //! A restored or recovered cluster takes over by itself, unless the owner writes after their first contact. So a trial restore
 //! takes nothing, also when the owner pauses later.
+//!
+//! 1. This module admits each new connection, and each probe of the failover's watcher. The usual check reads one row.
+//! 2. If the row names another cluster or none, `ClusterClaim::standing` compares what the database and the control plane know.
+//! 3. A successor notes its first contact in the database. It takes over unless the owner writes after that.
 
 mod claim;
 mod rows;

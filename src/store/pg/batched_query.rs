@@ -4,6 +4,19 @@
 //! leave together when it is back. A caller that is alone waits for nobody. There is one batch at a time, because two
 //! would be half as large and share the same processors and disk. Nothing is cached: a batch is closed before it is
 //! sent, so no answer is older than its question.
+//!
+//! A request never joins a statement that is already running, so a revocation counts at once. These frequent requests
+//! share their statements. The paths begin in `src/store/pg/`.
+//!
+//! | Request | Reads, with the roles if the client needs them | Writes |
+//! |---|---|---|
+//! | userinfo, introspection, forward auth | `tokens/status.rs` or `tokens/status_with_roles.rs` | nothing |
+//! | refresh | `sessions/refresh_rotation.rs` | the same file |
+//! | authorization with a session | `sessions/browser_lookup.rs` | `oauth/codes/batched_issue.rs` |
+//! | code exchange | `oauth/codes/batched_redemption.rs` | the same file |
+//!
+//! A batched write skips locked rows, and checks that what was read is unchanged. A request that it skips goes on alone, and
+//! waits for the lock.
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::{fmt, mem};

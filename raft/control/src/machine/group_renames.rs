@@ -1,4 +1,6 @@
 //! Renames groups. The group and every reference to it change in the write that sets `renamedFrom`.
+//!
+//! `src/store/pg/roles/renamed.rs` moves the memberships later.
 
 use std::sync::Arc;
 

@@ -1,5 +1,8 @@
 //! Discovery documents and key sets (OIDC Discovery §4, RFC 8414 §3, RFC 7517 §5). Every node answers them from
 //! memory, also without a database or a quorum.
+//!
+//! They are built when the state changes. A node without keys responds with 503, because applications would cache an empty
+//! key set.
 
 use std::sync::Arc;
 
