@@ -1,4 +1,4 @@
-//! Events: facts about a tenant that other programs follow. `event_data.rs` describes each type.
+//! Events: facts about a tenant that other programs follow. `data.rs` describes each type.
 
 pub mod collector;
 pub mod data;

@@ -1,6 +1,6 @@
 //! Tells clients that a session has ended (OpenID Connect Back-Channel Logout 1.0).
 //!
-//! The statements that end sessions write the notices themselves (`store::pg::outbox`). A logout token is made anew for each
+//! The statements that end sessions write the notices themselves (`store::pg::delivery::outbox`). A logout token is made anew for each
 //! attempt, with the present key, address and time. A client that does not answer gets its notices for a day.
 
 use std::sync::Arc;

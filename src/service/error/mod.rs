@@ -1,6 +1,6 @@
 //! The error of every service: a code, a public text and a private context.
 //!
-//! It knows no HTTP: `http::error` turns the code into a status and a body. The context is logged, and sent only to
+//! It knows no HTTP: `http::server::error` turns the code into a status and a body. The context is logged, and sent only to
 //! administrators who ask for an explanation.
 
 pub(crate) mod refusals;

@@ -1,4 +1,4 @@
-//! Deletes expired rows from the user databases. The database gives the turn to one node at a time (`store::pg::jobs`),
+//! Deletes expired rows from the user databases. The database gives the turn to one node at a time (`store::pg::upkeep::jobs`),
 //! so this works without a leader, and when a node dies in the middle. Only audit rows wait for the leader.
 
 use std::sync::Arc;

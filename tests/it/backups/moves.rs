@@ -1,4 +1,4 @@
-//! The copy of a tenant's rows, and the fence in their database. `cluster::tenant_moves` has load and a killed leader.
+//! The copy of a tenant's rows, and the fence in their database. `cluster::databases::tenant_moves` has load and a killed leader.
 
 use std::collections::BTreeSet;
 use std::sync::atomic::AtomicU64;

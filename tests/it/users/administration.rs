@@ -226,7 +226,7 @@ async fn an_account_of_another_tenant_is_nobodys_on_every_route() {
     let made =
         world.ask("POST", "/v1/admin/organizations?tenant_id=local", &admin, json!({"name": "Globex"})).await;
     assert_eq!(made.status, 201, "{}", made.text());
-    // An owner's routes take no tenant. `access::organization_owners` tries them.
+    // An owner's routes take no tenant. `organizations::owners` tries them.
     let of_account = |path: &str| path.contains("{user_id}") && !path.starts_with("/v1/me/");
     let routes: Vec<_> = surface.routes().filter(|spec| of_account(spec.path)).collect();
     assert!(routes.len() >= 8, "{routes:?}");

@@ -1,6 +1,6 @@
 //! The common redemption of a code: read it without locks, then store its session. Each statement serves many callers.
 //!
-//! The second one takes the locks of `locked_code`, and writes only if code, account, roles, consent and browser session are as they
+//! The second one takes the locks of `locked_redemption`, and writes only if code, account, roles, consent and browser session are as they
 //! were read. It skips locked rows, because one wait would delay all callers.
 
 use std::sync::Arc;
