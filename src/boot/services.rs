@@ -175,10 +175,10 @@ impl Services {
         let limits = RateLimiter::new(&config, Arc::clone(&clock))?;
         let mails = MailWriter::new(MailSettings::new(&config), sealing.clone(), Arc::clone(&rng));
         let outbound = OutboundClient::configured(&config);
-        let keyed = SubjectHasher::new(&config.keys.secretbox_keys())?;
+        let hasher = SubjectHasher::new(&config.keys.secretbox_keys())?;
         let sms = SmsSender {
             sealing: sealing.clone(),
-            keyed: keyed.clone(),
+            hasher: hasher.clone(),
             outbound: outbound.clone(),
             rng: Arc::clone(&rng),
         };
@@ -255,16 +255,15 @@ impl Services {
         let tokens =
             Arc::new(TokenIssuer::new(Arc::clone(&keys), Arc::clone(&rng), lifetimes, admin_tenants));
         let settings = Arc::new(AccountSettings::new(&config, blacklist));
-        let mail_counters = keyed.clone();
         let codes = SentCodes {
-            keyed: keyed.clone(),
+            hasher: hasher.clone(),
             mails: mails.clone(),
             sms: sms.clone(),
             clock: Arc::clone(&clock),
             rng: Arc::clone(&rng),
         };
         let passkeys = PasskeyCeremonies {
-            keyed: keyed.clone(),
+            hasher: hasher.clone(),
             settings: Arc::clone(&settings),
             clock: Arc::clone(&clock),
             rng: Arc::clone(&rng),
@@ -284,7 +283,7 @@ impl Services {
             stores: stores.clone(),
             access: access.clone(),
             sealer: secretbox,
-            keyed: keyed.clone(),
+            hasher: hasher.clone(),
             codes: codes.clone(),
             passkeys: passkeys.clone(),
             settings: Arc::clone(&settings),
@@ -401,7 +400,7 @@ impl Services {
             plane: plane.clone(),
             stores: stores.clone(),
             mails: mails.clone(),
-            hasher: keyed.clone(),
+            hasher: hasher.clone(),
             clock: Arc::clone(&clock),
             rng: Arc::clone(&rng),
         });
@@ -412,7 +411,7 @@ impl Services {
             plane: plane.clone(),
             stores: stores.clone(),
             sealing: sealing.clone(),
-            hasher: keyed.clone(),
+            hasher: hasher.clone(),
             clock: Arc::clone(&clock),
             rng: Arc::clone(&rng),
         });
@@ -433,7 +432,7 @@ impl Services {
             factors,
             linker,
             sealing: sealing.clone(),
-            hasher: keyed,
+            hasher: hasher.clone(),
             access: access.clone(),
             plane: plane.clone(),
             stores: stores.clone(),
@@ -464,12 +463,8 @@ impl Services {
             clock: Arc::clone(&clock),
             rng: Arc::clone(&rng),
         });
-        let sender = MailSender {
-            writer: mails,
-            templates,
-            keyed: mail_counters,
-            smtp: mail_server(&config, outbound.clone())?,
-        };
+        let sender =
+            MailSender { writer: mails, templates, hasher, smtp: mail_server(&config, outbound.clone())? };
         let mails = Outbox::new(stores.clone(), sender);
         let sms = Outbox::new(stores.clone(), sms);
         let logouts = Outbox::new(stores.clone(), LogoutSender { tokens, outbound });

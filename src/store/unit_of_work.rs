@@ -123,7 +123,7 @@ pub(super) struct OpenTransaction {
     pub(super) deferred: Option<Box<DeferredWrites>>,
 }
 
-/// One call to the database, and the parts of the session that its outcome changes.
+/// One call to the database, and the parts of the transaction that its outcome changes.
 #[derive(Debug)]
 pub(super) struct DatabaseCall<'a> {
     guard: StatementGuard<'a>,
@@ -197,12 +197,12 @@ impl UnitOfWork {
         generation: Option<TenantGeneration>,
     ) -> Result<Self, StoreError> {
         let mut work = Self::without_transaction(lease, tenant, generation, true);
-        let session = work.session("begin")?;
-        session.has_effect = true;
-        if !session.in_transaction {
-            let (connection, _, call) = session.call("begin")?;
+        let transaction = work.transaction("begin")?;
+        transaction.has_effect = true;
+        if !transaction.in_transaction {
+            let (connection, _, call) = transaction.call("begin")?;
             call.run(connection.execute("BEGIN")).await?;
-            session.in_transaction = true;
+            transaction.in_transaction = true;
         }
         Ok(work)
     }
@@ -242,8 +242,8 @@ impl UnitOfWork {
     /// The same unit of work, whose commit runs these duties.
     #[must_use]
     pub fn with_duties(mut self, duties: Arc<dyn CommitDuties>) -> Self {
-        if let Some(session) = &mut self.0 {
-            session.duties = Some(duties);
+        if let Some(transaction) = &mut self.0 {
+            transaction.duties = Some(duties);
         }
         self
     }
@@ -252,36 +252,36 @@ impl UnitOfWork {
     ///
     /// With `Unavailable` the outcome is unknown: the connection broke between the request and its answer.
     pub async fn commit(mut self) -> Result<(), StoreError> {
-        let session = self.session("commit")?;
-        let (duties, losers) = (session.duties.take(), std::mem::take(&mut session.roles.losers));
+        let transaction = self.transaction("commit")?;
+        let (duties, losers) = (transaction.duties.take(), std::mem::take(&mut transaction.roles.losers));
         if let Some(duties) = duties.as_ref().filter(|_| !losers.is_empty()) {
             duties.end_lost_access(&mut self, &losers).await?;
         }
-        if self.session("commit")?.deferred.is_some() {
+        if self.transaction("commit")?.deferred.is_some() {
             Box::pin(self.write_deferred("deferred_writes")).await?;
         }
-        let session = self.session("commit")?;
-        if session.failed {
+        let transaction = self.transaction("commit")?;
+        if transaction.failed {
             return Err(StoreError::internal(
                 "commit",
                 "a statement of this unit of work had failed; nothing was kept",
             ));
         }
-        let events = std::mem::take(&mut session.events.unwritten);
+        let events = std::mem::take(&mut transaction.events.unwritten);
         if !events.is_empty() {
-            let (connection, _, call) = session.call("events.write")?;
+            let (connection, _, call) = transaction.call("events.write")?;
             call.run(connection.execute(write_events(&events))).await?;
         }
-        if session.in_transaction {
-            let (statement, has_effect) = (session.lease.commit_statement(), session.has_effect);
-            let (connection, _, call) = session.call("commit")?;
+        if transaction.in_transaction {
+            let (statement, has_effect) = (transaction.lease.commit_statement(), transaction.has_effect);
+            let (connection, _, call) = transaction.call("commit")?;
             let commit = call.run(connection.execute(statement));
             if has_effect { RequestScope::track_commit(commit).await } else { commit.await }?;
         }
-        if let Some(session) = self.0.take() {
-            session.lease.give_back();
-            if let Some(duties) = duties.filter(|_| session.queued != QueuedMessages::default()) {
-                duties.wake_outboxes(&session.tenant, &session.queued);
+        if let Some(transaction) = self.0.take() {
+            transaction.lease.give_back();
+            if let Some(duties) = duties.filter(|_| transaction.queued != QueuedMessages::default()) {
+                duties.wake_outboxes(&transaction.tenant, &transaction.queued);
             }
         }
         Ok(())
@@ -291,7 +291,7 @@ impl UnitOfWork {
     /// that may be lost in a power failure and must not take longer than no write.
     pub async fn commit_without_waiting_for_disk(mut self) -> Result<(), StoreError> {
         const NAME: &str = "commit_without_waiting_for_disk";
-        let (connection, _, call) = self.session(NAME)?.call(NAME)?;
+        let (connection, _, call) = self.transaction(NAME)?.call(NAME)?;
         call.run(connection.execute("SET LOCAL synchronous_commit = off")).await?;
         self.commit().await
     }
@@ -303,25 +303,28 @@ impl UnitOfWork {
 
     /// Counts the sessions that a statement has ended. Each entry says whether a client must be told.
     pub(super) fn count_ended_sessions(&mut self, sessions: &[bool]) -> u64 {
-        if let Some(session) = &mut self.0 {
-            session.queued.has_logout_notices |= sessions.contains(&true);
+        if let Some(transaction) = &mut self.0 {
+            transaction.queued.has_logout_notices |= sessions.contains(&true);
         }
         u64::try_from(sessions.len()).unwrap_or(u64::MAX)
     }
 
     /// The tenant whose rows the statements reach.
     pub fn tenant(&self) -> Option<&Slug> {
-        self.0.as_ref().map(|session| &session.tenant)
+        self.0.as_ref().map(|transaction| &transaction.tenant)
     }
 
     /// Makes the statement that locks an account read its roles too. That saves a round trip where they are needed.
     pub fn read_roles_with_lock(&mut self, is_wanted: bool) {
-        if let Some(session) = &mut self.0 {
-            session.roles.read_with_lock = is_wanted;
+        if let Some(transaction) = &mut self.0 {
+            transaction.roles.read_with_lock = is_wanted;
         }
     }
 
-    pub(super) fn session(&mut self, operation: &'static str) -> Result<&mut OpenTransaction, StoreError> {
+    pub(super) fn transaction(
+        &mut self,
+        operation: &'static str,
+    ) -> Result<&mut OpenTransaction, StoreError> {
         self.0.as_mut().ok_or_else(|| StoreError::internal(operation, "the unit of work is over"))
     }
 
@@ -330,13 +333,13 @@ impl UnitOfWork {
         &mut self,
         operation: &'static str,
     ) -> Result<Option<TenantGeneration>, StoreError> {
-        Ok(self.session(operation)?.generation)
+        Ok(self.transaction(operation)?.generation)
     }
 
     /// Makes the next request read the tenant's generation again.
     pub(super) fn forget_generation(&mut self, operation: &'static str) -> Result<(), StoreError> {
-        let session = self.session(operation)?;
-        session.lease.database().generations().forget(&session.tenant);
+        let transaction = self.transaction(operation)?;
+        transaction.lease.database().generations().forget(&transaction.tenant);
         Ok(())
     }
 
@@ -345,7 +348,7 @@ impl UnitOfWork {
         &mut self,
         operation: &'static str,
     ) -> Result<(WorkConnection<'_>, &Slug, DatabaseCall<'_>), StoreError> {
-        self.session(operation)?.call(operation)
+        self.transaction(operation)?.call(operation)
     }
 }
 
@@ -384,9 +387,9 @@ impl DatabaseCall<'_> {
 impl Drop for UnitOfWork {
     fn drop(&mut self) {
         match self.0.take() {
-            Some(session) if session.busy => drop(session.lease),
-            Some(session) if session.in_transaction => session.lease.roll_back(),
-            Some(session) => session.lease.give_back(),
+            Some(transaction) if transaction.busy => drop(transaction.lease),
+            Some(transaction) if transaction.in_transaction => transaction.lease.roll_back(),
+            Some(transaction) => transaction.lease.give_back(),
             None => {}
         }
     }

@@ -37,7 +37,7 @@ pub(crate) struct CodeUse<'a> {
 #[derive(Debug, Clone)]
 pub struct SentCodes {
     /// Hashes codes with the master key.
-    pub keyed: SubjectHasher,
+    pub hasher: SubjectHasher,
     pub mails: MailWriter,
     pub sms: SmsSender,
     pub clock: Arc<dyn Clock>,
@@ -113,12 +113,12 @@ impl SentCodes {
         of: CodeUse<'_>,
         typed: &str,
     ) -> Result<Option<String>> {
-        let hashes = hash_code(of, typed, |parts| self.keyed.hashes(parts));
+        let hashes = hash_code(of, typed, |parts| self.hasher.hashes(parts));
         Ok(work.sent_codes().use_up((of.user, of.purpose), &hashes, self.clock.now()).await?)
     }
 
     fn code_hash(&self, of: CodeUse<'_>, code: &str) -> [u8; 16] {
-        hash_code(of, code, |parts| self.keyed.hash(parts))
+        hash_code(of, code, |parts| self.hasher.hash(parts))
     }
 }
 

@@ -33,7 +33,7 @@ const LIFE: Duration = Duration::from_secs(5 * 60);
 pub struct SmsSender {
     pub sealing: Sealing,
     /// Hides numbers in the counters.
-    pub keyed: SubjectHasher,
+    pub hasher: SubjectHasher,
     pub outbound: OutboundClient,
     pub rng: Arc<dyn Rng>,
 }
@@ -72,7 +72,7 @@ impl SmsSender {
         for (name, digits, limit) in limits {
             // Anybody can have a new number confirmed, and must not use up what logins need.
             let limit = if purpose == CodePurpose::NewNumber { limit.div_ceil(2) } else { limit };
-            let counter = self.keyed.hash(&[name.as_bytes(), digits.as_bytes()]);
+            let counter = self.hasher.hash(&[name.as_bytes(), digits.as_bytes()]);
             let (messages, end) = work.count_message(&counter, super::DAY, now).await?;
             if messages > i64::from(limit) {
                 count(name);

@@ -62,7 +62,7 @@ pub struct FactorParts {
     /// Encrypts TOTP secrets.
     pub sealer: Arc<Sealer>,
     /// Hashes recovery codes with the master key.
-    pub keyed: SubjectHasher,
+    pub hasher: SubjectHasher,
     /// Sends and checks codes by SMS.
     pub codes: SentCodes,
     /// Checks passkeys.

@@ -39,7 +39,7 @@ pub struct PasskeyProof {
 #[derive(Debug, Clone)]
 pub struct PasskeyCeremonies {
     /// Signs challenges with the master key.
-    pub keyed: SubjectHasher,
+    pub hasher: SubjectHasher,
     /// The origin of the hosted pages.
     pub settings: Arc<AccountSettings>,
     pub clock: Arc<dyn Clock>,
@@ -57,7 +57,7 @@ impl PasskeyCeremonies {
     /// A new challenge for the purpose: the ceremony, the tenant, and who may answer.
     pub(crate) fn passkey_challenge(&self, purpose: [&str; 3]) -> String {
         let end = self.clock.now().plus(CHALLENGE_TTL);
-        URL_SAFE_NO_PAD.encode(challenge::issue(&self.keyed, self.rng.as_ref(), purpose, end))
+        URL_SAFE_NO_PAD.encode(challenge::issue(&self.hasher, self.rng.as_ref(), purpose, end))
     }
 
     /// Marks the answer's challenge as used. False if it is not good for the purpose, or no more.
@@ -67,7 +67,8 @@ impl PasskeyCeremonies {
         purpose: [&str; 3],
         answer: &PasskeyAnswer,
     ) -> Result<bool> {
-        match challenge::expiry(&self.keyed, purpose, &answer.challenge).filter(|end| self.clock.now() < *end)
+        match challenge::expiry(&self.hasher, purpose, &answer.challenge)
+            .filter(|end| self.clock.now() < *end)
         {
             Some(end) => Ok(work.identities().finish(&Sha256::digest(&answer.challenge).into(), end).await?),
             None => Ok(false),

@@ -41,7 +41,7 @@ impl SecondFactor for RecoveryCodeKind {
         let codes: Vec<_> =
             (0..RECOVERY_CODES).map(|_| RecoveryCode::generate(parts.rng.as_ref(), form)).collect();
         let hashes: Vec<_> =
-            codes.iter().map(|code| code.hash(&parts.keyed, &tenant.slug, user.id)).collect();
+            codes.iter().map(|code| code.hash(&parts.hasher, &tenant.slug, user.id)).collect();
         work.recovery_codes().replace(user.id, &hashes).await?;
         Ok(codes.iter().map(RecoveryCode::text).collect())
     }
@@ -56,10 +56,10 @@ impl SecondFactor for RecoveryCodeKind {
     ) -> Result<Option<FactorVerdict>> {
         let FactorAccount { parts, work, tenant, user, .. } = account;
         let SecondFactorProof::Recovery(code) = proof else { return Ok(None) };
-        let mut hashes = code.hashes(&parts.keyed, &tenant.slug, user.id);
+        let mut hashes = code.hashes(&parts.hasher, &tenant.slug, user.id);
         if let Some(reseal) = parts.plane.view().finished_reseal() {
             let former = parts.sealer.open_recovery_keys(&reseal.recovery_keys);
-            hashes.extend(former.iter().map(|keyed| code.hash(keyed, &tenant.slug, user.id)));
+            hashes.extend(former.iter().map(|hasher| code.hash(hasher, &tenant.slug, user.id)));
             hashes.dedup();
         }
         for hash in hashes {

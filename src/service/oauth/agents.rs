@@ -37,8 +37,8 @@ pub(super) fn explain_refused_redirect(client: &Client, client_id: Option<&str>,
 impl OAuthService {
     /// # Errors
     /// `tenant_not_found`, `client_not_found`; `invalid_parameter` if the tenant is ambiguous.
-    pub(super) fn find_agent(&self, whereabouts: &TenantHint, url: &str) -> Result<TenantClient> {
-        let entry = self.find_page_tenant(whereabouts, None)?.entry;
+    pub(super) fn find_agent(&self, tenant_hint: &TenantHint, url: &str) -> Result<TenantClient> {
+        let entry = self.find_page_tenant(tenant_hint, None)?.entry;
         let client = entry.client_with_metadata_url(url).or_else(|| entry.client_of_local_agents());
         let client = client.cloned().ok_or_else(|| unlisted_agent(url))?;
         Ok(TenantClient { view: self.0.plane.view(), entry, client })
@@ -51,14 +51,14 @@ impl OAuthService {
     /// `invalid_client`.
     pub(super) fn identify_agent(
         &self,
-        whereabouts: &TenantHint,
+        tenant_hint: &TenantHint,
         presented: &PresentedClient,
     ) -> Result<TenantClient> {
         if matches!(presented.proof, ClientProof::Basic(_) | ClientProof::Post(_)) {
             return Err(invalid_client("an agent has no secret"));
         }
         let agent = self
-            .find_agent(whereabouts, &presented.client_id)
+            .find_agent(tenant_hint, &presented.client_id)
             .map_err(|error| invalid_client(error.code().as_str()))?;
         check_enabled(&agent)?;
         Ok(agent)

@@ -98,14 +98,14 @@ impl OAuthService {
     /// `invalid_client`; `storage_unavailable` if a look-up fails.
     pub async fn introspect(
         &self,
-        whereabouts: &TenantHint,
+        tenant_hint: &TenantHint,
         introspector: &IntrospectionCaller,
         token: &str,
     ) -> Result<Introspection> {
         let asker = match introspector {
             IntrospectionCaller::Operator => None,
             IntrospectionCaller::Client { presented, ip } => {
-                let tenant_client = self.authenticate_client(whereabouts, presented, *ip).await?;
+                let tenant_client = self.authenticate_client(tenant_hint, presented, *ip).await?;
                 if tenant_client.client.client_type == ClientType::Public {
                     let detail =
                         "introspection needs a confidential client, because a public one proves nothing";
@@ -115,13 +115,14 @@ impl OAuthService {
             }
         };
         // A tenant's own address knows the tenant's tokens only.
-        let within = whereabouts.slug()?;
-        let told = match OpaqueToken::parse(token) {
+        let within = tenant_hint.slug()?;
+        let answer = match OpaqueToken::parse(token) {
             Ok(token) => Box::pin(self.introspect_refresh(asker.as_ref(), &token)).await?,
             Err(_) => self.introspect_access(asker.as_ref(), token).await?,
         };
-        let told = told.filter(|told| within.is_none_or(|slug| told.tid.as_deref() == Some(slug.as_str())));
-        Ok(told.unwrap_or_default())
+        let answer =
+            answer.filter(|answer| within.is_none_or(|slug| answer.tid.as_deref() == Some(slug.as_str())));
+        Ok(answer.unwrap_or_default())
     }
 
     /// Whether these are the credentials of the operator's resource servers.

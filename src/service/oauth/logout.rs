@@ -71,19 +71,19 @@ impl OAuthService {
         let LogoutInput { requester, params, sessions, confirmed, .. } = *asked;
         let hint = params.get("id_token_hint").map(|token| read_logout_hint(&self.0.plane.view(), token));
         let hint = hint.transpose()?;
-        let (mut whereabouts, client_id) = named_tenant_and_client(self, asked, hint.as_ref())?;
-        if let (None, Some(client_id)) = (whereabouts.slug()?, &client_id) {
-            whereabouts.path = self.only_tenant_with_logout_uri(client_id, params);
+        let (mut tenant_hint, client_id) = named_tenant_and_client(self, asked, hint.as_ref())?;
+        if let (None, Some(client_id)) = (tenant_hint.slug()?, &client_id) {
+            tenant_hint.path = self.only_tenant_with_logout_uri(client_id, params);
         }
-        let tenant = whereabouts.slug()?;
+        let tenant = tenant_hint.slug()?;
         let (session, user) =
             self.choose_session(sessions, tenant.as_ref(), client_id.as_ref()).await?.unzip();
         if tenant.is_none() {
-            whereabouts.path =
+            tenant_hint.path =
                 session.as_ref().map(|session| session.tenant.clone()).or_else(TaskContext::host_slug);
         }
-        let said = whereabouts.slug()?.is_some() || client_id.is_some();
-        let hosted = said.then(|| self.find_page_tenant(&whereabouts, client_id.as_ref())).transpose()?;
+        let said = tenant_hint.slug()?.is_some() || client_id.is_some();
+        let hosted = said.then(|| self.find_page_tenant(&tenant_hint, client_id.as_ref())).transpose()?;
         // Without a tenant there is no session either.
         let (left, kept) = sessions.split_off(hosted.as_ref().map(PageTenant::slug));
         let mut back = hosted.as_ref().and_then(|hosted| post_logout_location(hosted, params));
@@ -178,19 +178,19 @@ fn named_tenant_and_client(
     asked: &LogoutInput<'_>,
     hint: Option<&LogoutHint>,
 ) -> Result<(TenantHint, Option<ClientId>)> {
-    let whereabouts = TenantHint {
+    let tenant_hint = TenantHint {
         path: asked.path.clone(),
         named: asked.params.get("tenant_id").map(str::to_owned),
         token: hint.map(|hint| hint.tenant.clone()),
     };
     let named =
-        asked.params.get("client_id").map(|text| oauth.parse_client_id(&whereabouts, text)).transpose()?;
+        asked.params.get("client_id").map(|text| oauth.parse_client_id(&tenant_hint, text)).transpose()?;
     if named.as_ref().zip(hint).is_some_and(|(named, hint)| *named != hint.client_id) {
         return Err(invalid_parameter(
             "id_token_hint was given to another client than client_id: have the application send one of them",
         ));
     }
-    Ok((whereabouts, named.or_else(|| hint.map(|hint| hint.client_id.clone()))))
+    Ok((tenant_hint, named.or_else(|| hint.map(|hint| hint.client_id.clone()))))
 }
 
 /// The address after the logout with the request's `state`, if the client has registered it (§3).

@@ -108,11 +108,11 @@ impl OAuthService {
     /// `tenant_not_found`, `client_not_found`; `invalid_parameter` if the tenant is ambiguous.
     pub fn find_page_tenant(
         &self,
-        whereabouts: &TenantHint,
+        tenant_hint: &TenantHint,
         client_id: Option<&ClientId>,
     ) -> Result<PageTenant> {
         let view = self.0.plane.view();
-        let entry = match (whereabouts.slug()?, client_id) {
+        let entry = match (tenant_hint.slug()?, client_id) {
             (Some(slug), _) => view.tenant(&slug).cloned().ok_or(Code::TenantNotFound)?,
             (None, Some(client_id)) => tenant_of_client(&view, client_id)?,
             (None, None) => {

@@ -16,12 +16,12 @@ impl OAuthService {
     /// `storage_unavailable`.
     pub async fn is_refresh_logout(
         &self,
-        whereabouts: &TenantHint,
+        tenant_hint: &TenantHint,
         client_id: Option<&str>,
         token: &str,
     ) -> Result<bool> {
         let client_id = client_id.and_then(|text| ClientId::parse(text).ok());
-        let named = client_id.and_then(|client_id| self.find_client(whereabouts, &client_id).ok());
+        let named = client_id.and_then(|client_id| self.find_client(tenant_hint, &client_id).ok());
         if named.is_some_and(|named| named.client.keycloak_profile) {
             return Ok(true);
         }
@@ -36,13 +36,13 @@ impl OAuthService {
     pub async fn log_out_by_refresh_token(
         &self,
         requester: &Requester,
-        whereabouts: TenantHint,
+        tenant_hint: TenantHint,
         presented: &PresentedClient,
         token: &str,
     ) -> Result<()> {
         let token = OpaqueToken::parse(token).ok();
         let tenant_client =
-            self.authenticate_token_holder(whereabouts, presented, requester.ip, token.as_ref()).await?;
+            self.authenticate_token_holder(tenant_hint, presented, requester.ip, token.as_ref()).await?;
         if !tenant_client.client.keycloak_profile {
             return Err(Error::new(Code::UnauthorizedClient).detail(
                 "this client cannot log out by refresh_token: set its keycloak_profile, or revoke the token",

@@ -59,10 +59,10 @@ impl OAuthService {
     /// `tenant_not_found`, `invalid_redirect_uri`; `invalid_parameter` if the tenant is ambiguous.
     pub fn register_agent(
         &self,
-        whereabouts: &TenantHint,
+        tenant_hint: &TenantHint,
         request: &AgentRegistrationRequest,
     ) -> Result<AgentRegistration> {
-        let (entry, wanted) = (self.find_page_tenant(whereabouts, None)?.entry, &request.redirect_uris);
+        let (entry, wanted) = (self.find_page_tenant(tenant_hint, None)?.entry, &request.redirect_uris);
         if !(1..=MAX_REDIRECT_URIS).contains(&wanted.len()) {
             return Err(Error::new(Code::InvalidRedirectUri)
                 .detail(format!("redirect_uris must have 1 to {MAX_REDIRECT_URIS} items")));

@@ -21,13 +21,13 @@ impl OAuthService {
     pub async fn revoke(
         &self,
         requester: &Requester,
-        whereabouts: TenantHint,
+        tenant_hint: TenantHint,
         presented: &PresentedClient,
         token: &str,
     ) -> Result<()> {
         let opaque = OpaqueToken::parse(token).ok();
         let tenant_client =
-            self.authenticate_token_holder(whereabouts, presented, requester.ip, opaque.as_ref()).await?;
+            self.authenticate_token_holder(tenant_hint, presented, requester.ip, opaque.as_ref()).await?;
         match opaque {
             Some(opaque) if *opaque.tenant() == tenant_client.entry.tenant.slug => {
                 self.revoke_refresh(requester, &tenant_client, &opaque).await

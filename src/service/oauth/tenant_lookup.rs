@@ -69,34 +69,34 @@ impl OAuthService {
     /// As [`TenantHint::slug`].
     pub(super) fn with_tenant_of(
         &self,
-        whereabouts: TenantHint,
+        tenant_hint: TenantHint,
         client_id: &str,
         of_token: Option<Slug>,
     ) -> Result<TenantHint> {
-        if whereabouts.slug()?.is_some() {
-            return Ok(whereabouts);
+        if tenant_hint.slug()?.is_some() {
+            return Ok(tenant_hint);
         }
         let view = self.0.plane.view();
         let has_client =
             |slug: &Slug| view.tenant(slug).is_some_and(|entry| entry.clients.contains_key(client_id));
-        Ok(TenantHint { token: of_token.filter(has_client), ..whereabouts })
+        Ok(TenantHint { token: of_token.filter(has_client), ..tenant_hint })
     }
 
     /// The client of a request, for its log line. None without a well-formed name.
     pub fn name_client(
         &self,
-        whereabouts: &TenantHint,
+        tenant_hint: &TenantHint,
         client_id: Option<&str>,
         params: &Params,
     ) -> Option<NamedClient> {
         if let Some(url) = client_id.filter(|id| is_metadata_url(id)) {
-            return self.find_agent(whereabouts, url).ok().map(|agent| agent.name());
+            return self.find_agent(tenant_hint, url).ok().map(|agent| agent.name());
         }
         let client_id = ClientId::parse(client_id?).ok()?;
         let of_token = tenant_of_grant(params);
-        let whereabouts = self.with_tenant_of(whereabouts.clone(), client_id.as_str(), of_token).ok();
+        let tenant_hint = self.with_tenant_of(tenant_hint.clone(), client_id.as_str(), of_token).ok();
         let tenant_client =
-            whereabouts.and_then(|whereabouts| self.find_client(&whereabouts, &client_id).ok());
+            tenant_hint.and_then(|tenant_hint| self.find_client(&tenant_hint, &client_id).ok());
         Some(
             tenant_client
                 .map_or(NamedClient { tenant: None, client_id }, |tenant_client| tenant_client.name()),
@@ -107,9 +107,9 @@ impl OAuthService {
     ///
     /// # Errors
     /// `invalid_client_id`, and those of [`Self::find_agent`].
-    pub(super) fn parse_client_id(&self, whereabouts: &TenantHint, text: &str) -> Result<ClientId> {
+    pub(super) fn parse_client_id(&self, tenant_hint: &TenantHint, text: &str) -> Result<ClientId> {
         if is_metadata_url(text) {
-            return Ok(self.find_agent(whereabouts, text)?.client.client_id.clone());
+            return Ok(self.find_agent(tenant_hint, text)?.client.client_id.clone());
         }
         ClientId::parse(text)
             .map_err(|error| Error::bad_input(Code::InvalidClientId, format!("client_id: {error}")))
@@ -120,9 +120,9 @@ impl OAuthService {
     /// # Errors
     /// `tenant_not_found`, `client_not_found`; `invalid_parameter` if several tenants have such a client and none
     /// is named.
-    pub(super) fn find_client(&self, whereabouts: &TenantHint, client_id: &ClientId) -> Result<TenantClient> {
+    pub(super) fn find_client(&self, tenant_hint: &TenantHint, client_id: &ClientId) -> Result<TenantClient> {
         let view = self.0.plane.view();
-        let entry = match whereabouts.slug()? {
+        let entry = match tenant_hint.slug()? {
             Some(slug) => view.tenant(&slug).cloned().ok_or_else(|| {
                 let detail = "the tenant does not exist: compare the issuer in the application with that of the tenant";
                 Error::new(Code::TenantNotFound).detail(detail)

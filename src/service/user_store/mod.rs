@@ -340,9 +340,9 @@ pub(crate) fn missing() -> Error {
 /// Converts an error of a tenant's own database for an administrator. The text of a store error is public; its
 /// context is for the log.
 pub(crate) fn failed(error: &store::StoreError) -> Error {
-    let told = Error::new(Code::TenantDbError).detail(error.to_string());
+    let public = Error::new(Code::TenantDbError).detail(error.to_string());
     match error.context() {
-        Some(context) => told.context(format_args!("{context:?}")),
-        None => told,
+        Some(context) => public.context(format_args!("{context:?}")),
+        None => public,
     }
 }

@@ -60,10 +60,10 @@ impl UnitOfWork {
         statement: &'static str,
         bind: impl FnOnce(BoundQuery<'static>, &Slug) -> BoundQuery<'static>,
     ) -> Result<(), StoreError> {
-        let session = self.session(operation)?;
-        let writes = session.deferred.get_or_insert_default();
+        let transaction = self.transaction(operation)?;
+        let writes = transaction.deferred.get_or_insert_default();
         writes.statements.push((statement, writes.values.len()));
-        let mut query = bind(query_with(statement, mem::take(&mut writes.values)), &session.tenant);
+        let mut query = bind(query_with(statement, mem::take(&mut writes.values)), &transaction.tenant);
         let values =
             query.take_arguments().map_err(|error| StoreError::internal(operation, error.to_string()))?;
         writes.values = values.unwrap_or_default();
@@ -72,7 +72,7 @@ impl UnitOfWork {
 
     /// Sends the deferred writes.
     pub(crate) async fn write_deferred(&mut self, operation: &'static str) -> Result<(), StoreError> {
-        let Some(writes) = self.session(operation)?.deferred.take() else { return Ok(()) };
+        let Some(writes) = self.transaction(operation)?.deferred.take() else { return Ok(()) };
         let DeferredWrites { statements, values } = *writes;
         let sql =
             joined(&statements).map_err(|_| StoreError::internal(operation, "a `$` without a number"))?;

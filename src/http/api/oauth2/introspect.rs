@@ -40,11 +40,11 @@ pub(super) async fn introspect(
     request: Request,
 ) -> ApiResult<Json<Introspection>> {
     let (headers, params) = parameters::read_form(request).await?;
-    let whereabouts = tenant_hint(path, &params);
+    let tenant_hint = tenant_hint(path, &params);
     let told = async {
         let introspector = read_caller(&oauth, client.ip, &headers, &params)?;
         let token = params.get("token").ok_or_else(missing_token)?;
-        oauth.introspect(&whereabouts, &introspector, token).await
+        oauth.introspect(&tenant_hint, &introspector, token).await
     };
-    Ok(Json(told.await.map_err(|error| error_of_client(&oauth, &headers, &params, &whereabouts, error))?))
+    Ok(Json(told.await.map_err(|error| error_of_client(&oauth, &headers, &params, &tenant_hint, error))?))
 }

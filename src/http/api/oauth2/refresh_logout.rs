@@ -16,7 +16,7 @@ use crate::server::error::oauth::ErrorForProgram;
 pub(crate) async fn try_refresh_logout(
     oauth: &OAuthService,
     requester: &Requester,
-    whereabouts: &TenantHint,
+    tenant_hint: &TenantHint,
     headers: &HeaderMap,
     params: &Params,
     is_at_realm: bool,
@@ -24,18 +24,18 @@ pub(crate) async fn try_refresh_logout(
     let token = params.get("refresh_token")?;
     let outcome: Result<bool> = async {
         let name = client_credentials::name_in(headers, params);
-        if !is_at_realm && !oauth.is_refresh_logout(whereabouts, name.as_deref(), token).await? {
+        if !is_at_realm && !oauth.is_refresh_logout(tenant_hint, name.as_deref(), token).await? {
             return Ok(false);
         }
         let presented = client_credentials::read_client(headers, params)?;
-        oauth.log_out_by_refresh_token(requester, whereabouts.clone(), &presented, token).await?;
+        oauth.log_out_by_refresh_token(requester, tenant_hint.clone(), &presented, token).await?;
         Ok(true)
     }
     .await;
     match outcome {
         Ok(ended) => ended.then(|| StatusCode::NO_CONTENT.into_response()),
         Err(error) => {
-            let mut response = error_of_client(oauth, headers, params, whereabouts, error).into_response();
+            let mut response = error_of_client(oauth, headers, params, tenant_hint, error).into_response();
             response.extensions_mut().insert(ErrorForProgram);
             Some(response)
         }

@@ -32,12 +32,12 @@ pub(super) async fn revoke(
             if is_nameless && oauth.revoke_of_public_client(&requester, token).await? {
                 return Ok(StatusCode::OK);
             }
-            let whereabouts = tenant_hint(path, &params);
+            let tenant_hint = tenant_hint(path, &params);
             let revoked = async {
                 let presented = client_credentials::read_client(&headers, &params)?;
-                oauth.revoke(&requester, whereabouts.clone(), &presented, token).await
+                oauth.revoke(&requester, tenant_hint.clone(), &presented, token).await
             };
-            revoked.await.map_err(|error| error_of_client(&oauth, &headers, &params, &whereabouts, error))?;
+            revoked.await.map_err(|error| error_of_client(&oauth, &headers, &params, &tenant_hint, error))?;
         }
     }
     Ok(StatusCode::OK)

@@ -40,13 +40,13 @@ pub(super) async fn token(
     request: Request,
 ) -> ApiResult<Response> {
     let (headers, params) = parameters::read_form(request).await?;
-    let whereabouts = tenant_hint(path, &params);
+    let tenant_hint = tenant_hint(path, &params);
     let redeemed = async {
         let presented = client_credentials::read_client(&headers, &params)?;
-        oauth.redeem(&requester, whereabouts.clone(), &presented, &params).await
+        oauth.redeem(&requester, tenant_hint.clone(), &presented, &params).await
     };
     let tokens =
-        redeemed.await.map_err(|error| error_of_client(&oauth, &headers, &params, &whereabouts, error))?;
+        redeemed.await.map_err(|error| error_of_client(&oauth, &headers, &params, &tenant_hint, error))?;
     let body = TokenResponse {
         access_token: tokens.access.token.expose(),
         issued_token_type: (params.get("grant_type") == Some(EXCHANGE_GRANT)).then_some(ACCESS_TOKEN_TYPE),
@@ -65,11 +65,11 @@ pub(crate) fn error_of_client(
     oauth: &OAuthService,
     headers: &HeaderMap,
     params: &Params,
-    whereabouts: &TenantHint,
+    tenant_hint: &TenantHint,
     error: Error,
 ) -> ApiError {
     let name = client_credentials::name_in(headers, params);
-    ApiError::from(error).of_client(oauth.name_client(whereabouts, name.as_deref(), params))
+    ApiError::from(error).of_client(oauth.name_client(tenant_hint, name.as_deref(), params))
 }
 
 /// What the request says about its tenant.

@@ -39,8 +39,8 @@ pub(super) fn find_page_tenant(
     let client_id = client.map(ClientId::parse).transpose();
     let client_id =
         client_id.map_err(|error| Error::bad_input(Code::InvalidClientId, format!("client_id: {error}")))?;
-    let whereabouts = TenantHint { path: None, named: tenant.map(str::to_owned), token: None };
-    oauth.find_page_tenant(&whereabouts, client_id.as_ref())
+    let tenant_hint = TenantHint { path: None, named: tenant.map(str::to_owned), token: None };
+    oauth.find_page_tenant(&tenant_hint, client_id.as_ref())
 }
 
 /// The path that starts a login with this provider.

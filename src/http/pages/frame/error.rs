@@ -88,11 +88,11 @@ pub(crate) fn error_page(place: ErrorPlace<'_>, error: &Error) -> Response {
 /// The tenant of a request that has failed, with its client if that exists.
 pub(crate) fn tenant_of_error(oauth: &OAuthService, path: &str, params: &Params) -> Option<PageTenant> {
     let named = params.get("tenant_id").map(str::to_owned);
-    let whereabouts = TenantHint { path: tenant_in_path(path), named, token: None };
+    let tenant_hint = TenantHint { path: tenant_in_path(path), named, token: None };
     let return_to = params.get("return_to").and_then(|target| target.parse::<ReturnTo>().ok());
     let asking = return_to.as_ref().and_then(|target| target.authorization_parameter("client_id"));
     let client_id = asking.as_deref().or(params.get("client_id")).and_then(|id| ClientId::parse(id).ok());
-    let find = |client_id| oauth.find_page_tenant(&whereabouts, client_id).ok();
+    let find = |client_id| oauth.find_page_tenant(&tenant_hint, client_id).ok();
     find(client_id.as_ref()).or_else(|| find(None))
 }
 

@@ -227,8 +227,8 @@ impl PageRequest {
     /// The tenant of the browser's latest session, if it still exists.
     pub(crate) fn last_tenant(&self) -> Option<Slug> {
         let is_there = |tenant: &Slug| {
-            let whereabouts = TenantHint { path: Some(tenant.clone()), ..TenantHint::default() };
-            self.oauth.find_page_tenant(&whereabouts, self.client_id.as_ref()).is_ok()
+            let tenant_hint = TenantHint { path: Some(tenant.clone()), ..TenantHint::default() };
+            self.oauth.find_page_tenant(&tenant_hint, self.client_id.as_ref()).is_ok()
         };
         self.sessions().iter().map(OpaqueToken::tenant).find(|tenant| is_there(tenant)).cloned()
     }

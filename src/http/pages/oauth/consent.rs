@@ -125,8 +125,8 @@ impl ConsentPage {
     fn show(&self, ask: &ConsentPrompt, refused: Option<&Error>) -> Result<Response> {
         let oauth = &self.visit.oauth;
         let language = self.visit.language;
-        let whereabouts = TenantHint { path: Some(ask.tenant.clone()), named: None, token: None };
-        let hosted = oauth.find_page_tenant(&whereabouts, Some(&ask.client_id))?;
+        let tenant_hint = TenantHint { path: Some(ask.tenant.clone()), named: None, token: None };
+        let hosted = oauth.find_page_tenant(&tenant_hint, Some(&ask.client_id))?;
         let title = fill(language, "consent_title", &[("client", &ask.client_name)]);
         let here = self.visit.link_to("consent");
         let shown = ask.organization_id.map(|id| format!("&{SHOWN_ORGANIZATION}={id}")).unwrap_or_default();

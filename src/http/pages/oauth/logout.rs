@@ -54,11 +54,11 @@ pub(crate) async fn post(
     extensions: Extensions,
     Extracted(params): Extracted<Params>,
 ) -> ApiResult<Response> {
-    let (realm, whereabouts) = (extensions.get::<RealmRequest>(), oauth2::tenant_hint(path.clone(), &params));
+    let (realm, tenant_hint) = (extensions.get::<RealmRequest>(), oauth2::tenant_hint(path.clone(), &params));
     let by_token = oauth2::try_refresh_logout(
         &state.oauth,
         &requester,
-        &whereabouts,
+        &tenant_hint,
         &visit.headers,
         &params,
         realm.is_some(),
@@ -99,8 +99,8 @@ impl LogoutPage {
             is_navigation: self.visit.headers.get("sec-fetch-mode").is_some_and(|mode| mode == "navigate"),
         };
         let leaving = Box::pin(self.visit.oauth.log_out(&asked)).await.map_err(|error| {
-            let (params, whereabouts) = (&self.params, oauth2::tenant_hint(self.path.clone(), &self.params));
-            let client = self.visit.oauth.name_client(&whereabouts, params.get("client_id"), params);
+            let (params, tenant_hint) = (&self.params, oauth2::tenant_hint(self.path.clone(), &self.params));
+            let client = self.visit.oauth.name_client(&tenant_hint, params.get("client_id"), params);
             ApiError::from(error).of_client(client)
         })?;
         if let Some(url) = self.url_at_own_domain(&leaving) {

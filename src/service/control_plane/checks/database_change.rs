@@ -40,8 +40,8 @@ impl UserStores {
         let Some(new) = self.new_database(slug, wanted) else { return Ok(()) };
         if let Some(dsn) = &new {
             Box::pin(migrate::test_connection(dsn)).await.map_err(|error| {
-                let told = "correct settings.userStore.dsn, or set it all the same with `?force=1`";
-                failed(&error).detail(format!("{error}; {told}"))
+                let remedy = "correct settings.userStore.dsn, or set it all the same with `?force=1`";
+                failed(&error).detail(format!("{error}; {remedy}"))
             })?;
         }
         let Some(old) = self.view().tenant(slug).and_then(|entry| self.database(&entry.tenant).ok()) else {

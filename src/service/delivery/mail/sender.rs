@@ -37,7 +37,7 @@ pub struct MailSender {
     /// What mails say.
     pub templates: Templates,
     /// Hashes the recipients that are counted.
-    pub keyed: SubjectHasher,
+    pub hasher: SubjectHasher,
     /// Calls mail servers.
     pub smtp: SmtpClient,
 }
@@ -247,7 +247,7 @@ impl MailSender {
             // The other half stays for the codes after a password, and for security notices.
             let limit =
                 if kind.is_some_and(MailKind::is_open_to_strangers) { limit.div_ceil(2) } else { limit };
-            let counter = self.keyed.hash(&[name.as_bytes(), recipient.as_bytes()]);
+            let counter = self.hasher.hash(&[name.as_bytes(), recipient.as_bytes()]);
             if work.count_message(&counter, DAY, stores.now()).await?.0 > i64::from(limit) {
                 return Ok(None);
             }

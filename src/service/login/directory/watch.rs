@@ -42,7 +42,7 @@ impl LoginService {
 
     async fn watch_directory(&self, tenant: &Tenant, name: &str) -> Result<()> {
         let job =
-            HEXLOWER.encode(&self.0.codes.keyed.hash(&[tenant.slug.as_str().as_bytes(), name.as_bytes()]));
+            HEXLOWER.encode(&self.0.codes.hasher.hash(&[tenant.slug.as_str().as_bytes(), name.as_bytes()]));
         if !self.0.stores.database(tenant)?.claim_job(&format!("directory.{job}"), EVERY).await? {
             return Ok(());
         }

@@ -176,9 +176,9 @@ impl OAuthService {
             .get("client_id")
             .ok_or_else(|| missing_parameter("client_id", "enter it in the application"))?;
         let named = params.get("tenant_id").map(str::to_owned);
-        let whereabouts = TenantHint { path, named, token: None };
-        let client_id = self.parse_client_id(&whereabouts, client_id)?;
-        let tenant_client = self.find_client(&whereabouts, &client_id)?;
+        let tenant_hint = TenantHint { path, named, token: None };
+        let client_id = self.parse_client_id(&tenant_hint, client_id)?;
+        let tenant_client = self.find_client(&tenant_hint, &client_id)?;
         check_client(&tenant_client.entry, &tenant_client.client).map_err(|refusal| {
             let detail = match refusal {
                 AccessRefusal::ClientDisabled => "the client is disabled: set enabled: true for it here",

@@ -41,17 +41,17 @@ impl OAuthService {
     /// a short secret.
     pub(super) async fn authenticate_client(
         &self,
-        whereabouts: &TenantHint,
+        tenant_hint: &TenantHint,
         presented: &PresentedClient,
         ip: IpAddr,
     ) -> Result<TenantClient> {
         if is_metadata_url(&presented.client_id) {
-            return self.identify_agent(whereabouts, presented);
+            return self.identify_agent(tenant_hint, presented);
         }
         let client_id =
             ClientId::parse(&presented.client_id).map_err(|_| invalid_client("its name is malformed"))?;
         let tenant_client =
-            self.find_client(whereabouts, &client_id).map_err(|error| match error.code() {
+            self.find_client(tenant_hint, &client_id).map_err(|error| match error.code() {
                 Code::ClientNotFound | Code::TenantNotFound => invalid_client(error.code().as_str()),
                 _ => error,
             })?;

@@ -72,24 +72,24 @@ impl OAuthService {
     pub async fn redeem(
         &self,
         requester: &Requester,
-        whereabouts: TenantHint,
+        tenant_hint: TenantHint,
         presented: &PresentedClient,
         params: &Params,
     ) -> Result<TokenSet> {
         let grant = RequestedGrant::parse(params.get("grant_type"))?;
         // For every other client the grant does not exist (RFC 9700 §2.4), whatever its credentials are.
-        if grant == RequestedGrant::Password && !self.has_password_grant(&whereabouts, &presented.client_id) {
+        if grant == RequestedGrant::Password && !self.has_password_grant(&tenant_hint, &presented.client_id) {
             return Err(unsupported_grant_type());
         }
         if grant == RequestedGrant::TokenExchange
-            && !self.knows_token_exchange(&whereabouts, &presented.client_id)
+            && !self.knows_token_exchange(&tenant_hint, &presented.client_id)
         {
             return Err(Error::new(Code::UnsupportedGrantType).detail(
                 "token exchange is off: compare client_id and tenant, and add token_exchange to the client's grant_types here",
             ));
         }
-        let whereabouts = self.with_tenant_of(whereabouts, &presented.client_id, tenant_of_grant(params))?;
-        let tenant_client = self.authenticate_client(&whereabouts, presented, requester.ip).await?;
+        let tenant_hint = self.with_tenant_of(tenant_hint, &presented.client_id, tenant_of_grant(params))?;
+        let tenant_client = self.authenticate_client(&tenant_hint, presented, requester.ip).await?;
         // Before the grant, so that a wrong proof costs no password hash, and a polling device learns of it at once.
         let key = ProvenKey::of_client(
             &requester.dpop,

@@ -194,7 +194,7 @@ impl MailTokens<'_> {
             .bind(mail.map(|mail| mail.kind.as_str()));
         let is_issued: bool = call.run(query.fetch_one(connection)).await?;
         let queued = mail.filter(|_| is_issued).map(|mail| mail.kind);
-        self.0.session("mail_tokens.issue")?.queued.mails.extend(queued);
+        self.0.transaction("mail_tokens.issue")?.queued.mails.extend(queued);
         Ok(is_issued)
     }
 
@@ -224,7 +224,7 @@ impl MailTokens<'_> {
             .bind(to_db(mail.expires_at))
             .bind(mail.kind.as_str());
         call.run(query.execute(connection)).await?;
-        self.0.session("mail_tokens.queue_notice")?.queued.mails.push(mail.kind);
+        self.0.transaction("mail_tokens.queue_notice")?.queued.mails.push(mail.kind);
         Ok(())
     }
 

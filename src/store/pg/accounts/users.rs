@@ -153,7 +153,7 @@ impl Users<'_> {
     /// As [`Users::find_by_id`], and locks the account's row until the unit of work ends, so that changes of the
     /// account, its password and its second factors wait for each other.
     pub async fn find_for_update(&mut self, id: UserId) -> Result<Option<User>, StoreError> {
-        if self.0.session("users.find_for_update")?.roles.read_with_lock {
+        if self.0.transaction("users.find_for_update")?.roles.read_with_lock {
             return Box::pin(self.find_with_roles_for_update(id)).await;
         }
         let (connection, tenant, call) = self.0.call("users.find_for_update")?;
@@ -167,7 +167,7 @@ impl Users<'_> {
         let query = sqlx::query(FIND_WITH_ROLES_FOR_UPDATE).bind(tenant.as_str()).bind(id.0);
         let query = query.try_map(|row: PgRow| Ok((User::read(&row)?, (id, HeldRoles::read(&row)?))));
         let (user, roles) = call.run(query.fetch_optional(connection)).await?.unzip();
-        self.0.session(NAME)?.roles.of_locked_user = roles;
+        self.0.transaction(NAME)?.roles.of_locked_user = roles;
         Ok(user)
     }
 

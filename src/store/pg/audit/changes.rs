@@ -16,19 +16,19 @@ impl AuditEvents<'_> {
     /// Notes a change of a user or a role. `target` is its name in audit rows.
     pub fn note_changes(&mut self, target: String, changes: AuditChanges) -> Result<(), StoreError> {
         if !changes.is_empty() {
-            self.0.session(NAME)?.changes.entry(target).or_default().append(changes);
+            self.0.transaction(NAME)?.changes.entry(target).or_default().append(changes);
         }
         Ok(())
     }
 
     /// The users and roles with noted changes.
     pub fn changed_targets(&mut self) -> Result<Vec<String>, StoreError> {
-        Ok(self.0.session(NAME)?.changes.keys().cloned().collect())
+        Ok(self.0.transaction(NAME)?.changes.keys().cloned().collect())
     }
 
     /// Moves each noted change to one row: `user.roles` of its target, else another row about it, else the user's login.
     pub fn attach_changes(&mut self, rows: &mut [AuditRow]) -> Result<(), StoreError> {
-        for (target, changes) in mem::take(&mut self.0.session(NAME)?.changes) {
+        for (target, changes) in mem::take(&mut self.0.transaction(NAME)?.changes) {
             let as_actor = format!("/{target}");
             let rank = |row: &AuditRow| {
                 if row.target.as_ref() == Some(&target) {

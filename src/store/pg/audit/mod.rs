@@ -369,7 +369,7 @@ impl AuditEvents<'_> {
     /// Stores events with the unit of work. The same statement makes its deferred writes.
     pub async fn insert(&mut self, events: &[AuditRow]) -> Result<(), StoreError> {
         const NAME: &str = "audit.insert";
-        if !events.is_empty() && self.0.session(NAME)?.deferred.is_some() {
+        if !events.is_empty() && self.0.transaction(NAME)?.deferred.is_some() {
             match events {
                 _ if has_changes(events) => self.0.defer(NAME, INSERT_WITH_CHANGES, |query, _| {
                     add_events(query, events.iter()).bind(changes_of(events))

@@ -40,7 +40,7 @@ impl TextMessages<'_> {
     pub async fn queue(&mut self, user: UserId, sms: &QueuedSms, now: Timestamp) -> Result<(), StoreError> {
         let (sealed, end) = (sms.sealed.as_str(), to_db(sms.expires_at));
         statement!(self.0, "sms.queue", query(QUEUE), [user.0, sms.id, sealed, to_db(now), end], execute)?;
-        self.0.session("sms.queue")?.queued.text_messages += 1;
+        self.0.transaction("sms.queue")?.queued.text_messages += 1;
         Ok(())
     }
 }

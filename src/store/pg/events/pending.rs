@@ -62,24 +62,24 @@ pub(crate) fn write_events(events: &[NewEvent]) -> Query<'_, Postgres, PgArgumen
 impl UnitOfWork {
     /// Makes this transaction write the tenant's events.
     pub async fn switch_events_on(&mut self, correlation_id: Option<&str>) -> Result<(), StoreError> {
-        self.session("events.switch_on")?.events.are_on = true;
+        self.transaction("events.switch_on")?.events.are_on = true;
         statement!(self, "events.switch_on", query(SWITCH_ON), [correlation_id.unwrap_or_default()], execute)
             .map(drop)
     }
 
     /// Adds an event to the commit, if the tenant's events are on.
     pub fn report(&mut self, event: impl FnOnce(&Slug) -> NewEvent) {
-        if let Ok(session) = self.session("events.report")
-            && session.events.are_on
+        if let Ok(transaction) = self.transaction("events.report")
+            && transaction.events.are_on
         {
-            session.events.unwritten.push(event(&session.tenant));
+            transaction.events.unwritten.push(event(&transaction.tenant));
         }
     }
 
     /// Adds events to the commit. The caller knows that they are wanted.
     pub fn report_all(&mut self, events: Vec<NewEvent>) {
-        if let Ok(session) = self.session("events.report") {
-            session.events.unwritten.extend(events);
+        if let Ok(transaction) = self.transaction("events.report") {
+            transaction.events.unwritten.extend(events);
         }
     }
 }

@@ -111,13 +111,13 @@ const MAP: &str = "WITH dropped AS ( \
 impl Roles<'_> {
     /// Makes this unit of work ignore the roles that have expired at this time of the node's clock.
     pub fn read_at(&mut self, now: Timestamp) -> Result<(), StoreError> {
-        self.0.session("roles.read_at")?.roles.now = now;
+        self.0.transaction("roles.read_at")?.roles.now = now;
         Ok(())
     }
 
     /// The time of [`Self::read_at`].
     pub(super) fn now(&mut self) -> Result<Timestamp, StoreError> {
-        Ok(self.0.session("roles.now")?.roles.now)
+        Ok(self.0.transaction("roles.now")?.roles.now)
     }
 
     /// Makes these the roles that the account has by the groups of `source`. Whether those changed. The account's row must
@@ -148,7 +148,7 @@ impl Roles<'_> {
 
     /// Every statement that changes the roles of users calls this.
     pub(super) fn note_change(&mut self, losers: impl IntoIterator<Item = Uuid>) -> Result<(), StoreError> {
-        let notes = &mut self.0.session("roles.note_change")?.roles;
+        let notes = &mut self.0.transaction("roles.note_change")?.roles;
         notes.of_locked_user = None;
         notes.losers.extend(losers);
         Ok(())
@@ -171,7 +171,7 @@ impl Roles<'_> {
     /// The account's roles with their terms.
     pub async fn held(&mut self, user: UserId) -> Result<HeldRoles, StoreError> {
         let now = self.now()?;
-        if let Some((locked, roles)) = &self.0.session("roles.held")?.roles.of_locked_user
+        if let Some((locked, roles)) = &self.0.transaction("roles.held")?.roles.of_locked_user
             && *locked == user
         {
             return Ok(roles.clone().at(now));

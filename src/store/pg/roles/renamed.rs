@@ -42,19 +42,19 @@ impl Roles<'_> {
     /// Makes this unit of work count the former names of the tenant's groups as their present ones.
     pub fn follow_renames(&mut self, tenant: &Tenant) -> Result<(), StoreError> {
         let renames = tenant.renamed_groups.iter().map(|(old, renamed)| (old.clone(), renamed.to.clone()));
-        self.0.session("roles.follow_renames")?.roles.renames = renames.collect();
+        self.0.transaction("roles.follow_renames")?.roles.renames = renames.collect();
         Ok(())
     }
 
     pub(super) fn present_name(&mut self, role: &str) -> Result<String, StoreError> {
-        let renames = &self.0.session("roles.present_name")?.roles.renames;
+        let renames = &self.0.transaction("roles.present_name")?.roles.renames;
         Ok(renames.get(role).map_or(role, String::as_str).to_owned())
     }
 
     /// The names that the rows of these roles can have. Former names come first, so that a reader misses no row that moves.
     pub(super) fn stored_names(&mut self, roles: &[&str]) -> Result<Vec<String>, StoreError> {
         let present = roles.iter().map(|role| self.present_name(role)).collect::<Result<Vec<_>, _>>()?;
-        let renames = &self.0.session("roles.stored_names")?.roles.renames;
+        let renames = &self.0.transaction("roles.stored_names")?.roles.renames;
         let former = renames.iter().filter(|(_, new)| present.contains(*new));
         let mut names: Vec<String> = former.map(|(old, _)| old.clone()).collect();
         names.extend(present);
@@ -73,7 +73,7 @@ impl Roles<'_> {
 
     /// Comes before a change of the account's roles. The account's row must be locked.
     pub(super) async fn move_roles_of(&mut self, user: UserId) -> Result<(), StoreError> {
-        if self.0.session("roles.move_roles_of")?.roles.renames.is_empty() {
+        if self.0.transaction("roles.move_roles_of")?.roles.renames.is_empty() {
             return Ok(());
         }
         let stored: Vec<String> =

@@ -209,7 +209,7 @@ impl RefreshTokens<'_> {
         user_agent: Option<&str>,
     ) -> Result<(), StoreError> {
         const NAME: &str = "refresh_tokens.insert_family";
-        if family.tenant != self.0.session(NAME)?.tenant || family.revoked.is_some() {
+        if family.tenant != self.0.transaction(NAME)?.tenant || family.revoked.is_some() {
             return Err(StoreError::internal(
                 NAME,
                 "a family of another tenant, or one that is revoked already",

@@ -61,7 +61,7 @@ impl UserSessions<'_> {
         user: UserId,
         now: Timestamp,
     ) -> Result<Vec<OpenedClient>, StoreError> {
-        let actor = format!("{}/{user}", self.0.session("sessions.opened_clients")?.tenant);
+        let actor = format!("{}/{user}", self.0.transaction("sessions.opened_clients")?.tenant);
         statement!(
             self.0,
             "sessions.opened_clients",

@@ -75,7 +75,7 @@ impl AuthorizationCodes<'_> {
     /// The code with this hash, even if used or expired. Its account is locked until the unit of work ends.
     pub async fn lock(&mut self, hash: &TokenHash) -> Result<Option<Box<LockedCode>>, StoreError> {
         const NAME: &str = "authorization_codes.lock";
-        let with_roles = self.0.session(NAME)?.roles.read_with_lock;
+        let with_roles = self.0.transaction(NAME)?.roles.read_with_lock;
         let (connection, tenant, call) = self.0.call(NAME)?;
         let query = sqlx::query(LOCK).bind(tenant.as_str()).bind(hash.0.as_slice()).bind(with_roles);
         let query = query.try_map(move |row: PgRow| {
@@ -84,7 +84,7 @@ impl AuthorizationCodes<'_> {
         let Some((locked, roles)) = call.run(query.fetch_optional(connection)).await? else {
             return Ok(None);
         };
-        self.0.session(NAME)?.roles.of_locked_user = roles.map(|roles| (locked.user.id, roles));
+        self.0.transaction(NAME)?.roles.of_locked_user = roles.map(|roles| (locked.user.id, roles));
         Ok(Some(locked))
     }
 }
