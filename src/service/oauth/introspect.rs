@@ -18,9 +18,9 @@ use super::{OAuthService, TenantHint};
 use crate::access::{
     AccessPoint, AccessRequest, ClientProof, FactSource, Grant, PresentedClient, invalid_token,
 };
-use crate::request::dpop::token_type_of;
 use crate::request::login_target::TenantClient;
 use crate::sessions::start::may_refresh;
+use crate::tokens::dpop::token_type_of;
 use crate::tokens::{renew_organization_claims, user_claims};
 use crate::{Code, Error, Result};
 

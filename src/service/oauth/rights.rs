@@ -13,7 +13,7 @@ use serde_json::Value;
 
 use super::{Introspection, IntrospectionCaller, OAuthService, TenantHint};
 use crate::access::{ClientProof, OrganizationClaims, PresentedClient, check_account, check_tenant};
-use crate::request::dpop::check_bearer_use;
+use crate::tokens::dpop::check_bearer_use;
 use crate::tokens::rights_claims::RightsClaims;
 use crate::{AdminRights, AdminTask, Code, Error, Result};
 

@@ -5,7 +5,6 @@
 //!
 //! It may use `access` and `user_store`. Must never run a use case.
 
-pub mod dpop;
 pub mod form_answers;
 pub mod implied_tenant;
 pub mod limits;

@@ -27,9 +27,9 @@ use crate::access::{
     AccessPoint, AccessRefusal, AccessRequest, AllowedGrant, FactSource, Grant, GrantWidening,
 };
 use crate::audit::{AccountAction, AccountEvent, AuditEvent as _, AuditOutcome, Requester};
-use crate::request::dpop::ProvenKey;
 use crate::sessions::Sessions;
 use crate::sessions::start::may_refresh;
+use crate::tokens::dpop::ProvenKey;
 use crate::tokens::rights_claims::RightsClaims;
 use crate::tokens::{AuthorizedGrant, TokenSet, allowed_scopes};
 use crate::{Code, Error, Result};

@@ -13,6 +13,7 @@
 
 pub mod authenticator;
 pub mod break_glass;
+pub mod dpop;
 pub(super) mod exchanged;
 mod id_token;
 mod keycloak_claims;
@@ -53,8 +54,8 @@ use self::rights_claims::RightsClaims;
 use super::{Code, Error, Result};
 use crate::access::client_tokens::new_token_id;
 use crate::access::{AllowedGrant, OrganizationClaims};
-use crate::request::dpop::token_type_of;
 use crate::request::principal::ADMIN_SCOPE;
+use crate::tokens::dpop::token_type_of;
 
 /// The claim with an administrator's rights, inside `custom`.
 pub const SYS_CLAIM: &str = "urn:hellojohn:sys";

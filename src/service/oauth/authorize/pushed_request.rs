@@ -20,8 +20,8 @@ use super::request::invalid_parameter;
 use crate::access::PresentedClient;
 use crate::audit::Requester;
 use crate::oauth::{OAuthService, Params, TenantHint};
-use crate::request::dpop::{ProvenKey, another_key};
 use crate::request::login_target::TenantClient;
+use crate::tokens::dpop::{ProvenKey, another_key};
 use crate::{Code, Error, Result};
 
 /// RFC 9126 §2.2.

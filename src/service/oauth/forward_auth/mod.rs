@@ -27,11 +27,11 @@ use super::{NamedClient, OAuthService, TenantHint};
 use crate::access::{
     AccessPoint, AccessRefusal, AccessRequest, FactSource, Grant, check_client, invalid_token,
 };
-use crate::request::dpop::check_bearer_use;
 use crate::request::login_target::TenantClient;
 use crate::sessions::role_claims::read_session_rights;
 use crate::tokens::RoleClaims;
 use crate::tokens::authenticator::{TokenUser, token_user_in};
+use crate::tokens::dpop::check_bearer_use;
 use crate::{Code, Error, Result};
 
 /// The purpose of a sealed [`SiteSession`].

@@ -24,11 +24,11 @@ use crate::access::{
 use crate::audit::{AccountAction, AccountEvent, AuditOutcome, Requester};
 use crate::oauth::authorize::request::{may_not_use, missing_parameter};
 use crate::oauth::{OAuthService, Params};
-use crate::request::dpop::ProvenKey;
 use crate::request::login_target::TenantClient;
 use crate::request::presenter::SentDpop;
 use crate::sessions::start::NewTokenFamily;
 use crate::tokens::TokenSet;
+use crate::tokens::dpop::ProvenKey;
 use crate::{Error, Result};
 
 /// What a valid code grants at its redemption.

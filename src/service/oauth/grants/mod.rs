@@ -17,9 +17,9 @@ use super::authorize::request::{missing_parameter, parse_organization};
 use super::{OAuthService, Params, TenantHint, scope};
 use crate::access::PresentedClient;
 use crate::audit::Requester;
-use crate::request::dpop::ProvenKey;
 use crate::sessions::{AuthenticatedRefresh, RefreshRequest};
 use crate::tokens::TokenSet;
+use crate::tokens::dpop::ProvenKey;
 use crate::{Code, Error, Result};
 
 /// The grant type of a token request.

@@ -33,10 +33,10 @@ use crate::access::{
     AccessPoint, AccessPolicy, AccessRefusal, AccessRequest, AllowedAccess, FactSource, Grant, check_tenant,
     invalid_token, may_depend_on_roles, narrow_claims,
 };
-use crate::request::dpop::check_possession;
 use crate::request::presenter::Presenter;
 use crate::request::principal::{ADMIN_SCOPE, Authorizer, Principal, PrincipalGrant};
 use crate::tokens::break_glass;
+use crate::tokens::dpop::check_possession;
 use crate::user_store::UserStores;
 use crate::{AdminRights, Code, Error, Result};
 

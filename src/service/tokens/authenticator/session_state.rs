@@ -9,7 +9,7 @@ use hellojohn_store::pg::tokens::status::ClaimedSession;
 
 use super::{Authenticator, TokenUser, principal_of, token_refused, token_user_in, verify_for_any_audience};
 use crate::access::AccessPoint;
-use crate::request::dpop::check_bearer_use;
+use crate::tokens::dpop::check_bearer_use;
 use crate::{Code, Result};
 
 /// The state of the session behind an access token.
