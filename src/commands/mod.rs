@@ -2,8 +2,9 @@
 //!
 //! A command has one file, with its options, its help and its work. `tree` lists the top-level commands.
 //!
-//! The other commands are in `hellojohn-cli` and `hellojohn-host`. `hellojohn-cli` depends on neither the services nor the
-//! store, so it compiles beside them. The groups `admin`, `users`, `cluster` and `databases` have commands in both crates.
+//! `src/host/` has the commands that need a node's disk, databases or master keys, such as `backup`. `src/cli/` has the
+//! others, such as `apply` and `new`. `hellojohn-cli` depends on neither the services nor the store, so it compiles beside them.
+//! The groups `admin`, `users`, `cluster` and `databases` have commands in both crates.
 //! The group's enum in `host` includes the one in `cli`, so a new command of a group changes only its own crate.
 
 pub mod args;

@@ -1,4 +1,6 @@
 //! Well-known applications: the document of their client, and what to enter there. `--for` and the console offer them.
+//!
+//! These are presets. `src/service/tokens/` fills the claims, SAML attributes and headers that an application receives.
 
 pub mod client_kind;
 pub mod client_secret;

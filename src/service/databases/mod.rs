@@ -13,6 +13,8 @@
 //! copy, from a scratch database. Both types are in `src/store/maintenance/`. Add every new table to `tables.rs` there, because
 //! backups and moves go by its lists.
 //!
+//! `health::lost_time` reports a database that has gone back in time.
+//!
 //! May use `user_store` and `control_plane`. Must never put a DSN or a part of it into a response.
 
 mod administration;

@@ -4,6 +4,8 @@
 //! owners, and `invitations` for both. Each change goes through [`LockedOrganization`], which keeps the last owner and ends
 //! tokens. `member_login` says who may manage an organization as its owner. `sources` changes members for a source.
 //!
+//! `access::organizations` decides in which organization a user acts, and so which one a token names.
+//!
 //! It may use `accounts`, `sessions`, `delivery` and `access`. It never logs a user in, and never writes to the control plane.
 
 mod administration;

@@ -3,6 +3,8 @@
 //! `request_mail_link` sends a link, and `mailed_token` reads its token. A use case that ends in a session calls
 //! `LoginService::complete_login`, like every login.
 //!
+//! `accounts::creation` creates the account itself.
+//!
 //! May use `login`, `accounts`, `organizations` and `delivery`. A request for a link must never show whether an email address has
 //! an account.
 

@@ -3,6 +3,8 @@
 //! `user_roles`, `permissions` and `group_members` are for administrators. In `membership_requests` a user asks for a group,
 //! and an approver decides. The groups themselves are settings of the tenant, which `control_plane` writes.
 //!
+//! `HeldRoles::of_session` in `src/domain/roles/` says which roles count in a session. `users::expiry` removes expired roles.
+//!
 //! It may use `accounts`, `sessions`, `delivery` and `access`. It never writes to the control plane.
 
 mod group_members;

@@ -9,6 +9,8 @@
 //! `authenticator` verifies the access tokens that callers present. A node caches only which signatures are valid, so a
 //! revocation counts at once.
 //!
+//! `dpop` checks the proof for a bound token. An API key is a session, so `sessions::api_keys` checks it.
+//!
 //! It may use `access`, `request` and `user_store`. Must never grant more than the access decision has allowed.
 
 pub mod authenticator;

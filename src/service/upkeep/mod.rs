@@ -4,6 +4,9 @@
 //! seconds for that, and a job of the leader finishes the rest. Other jobs delete expired rows (`sweep`), and copy the records of
 //! control-plane writes to the global database (`audit_copy`).
 //!
+//! `health::clock_watch` says by which clock rows are deleted. `users::expiry` removes the roles and accounts that have
+//! expired.
+//!
 //! May use `user_store`, `access`, `organizations` and `events`. Must never change a document of the control plane.
 
 mod access_cleanup;

@@ -1,10 +1,11 @@
 //! Administer the accounts of a tenant. One use case a file.
 //!
 //! The caller has checked that the administrator may do the task; each use case checks the tenant, and refuses others with
-//! `forbidden`. It reads the accounts of that tenant only, so the id
-//! of another tenant's account is not found. Every change has an audit event.
+//! `forbidden`. It reads the accounts of that tenant only, so the id of another tenant's account is not found.
+//! Every change has an audit event.
 //!
-//! Roles, organizations and SCIM have their own folders. What they share with this one lies in `accounts`.
+//! Roles, organizations and SCIM have their own folders. What they share with this one lies in `accounts`, as do the rules for
+//! fields and attributes.
 //!
 //! It may use `accounts`, `sources`, `roles`, the logins and `own_account`. It never writes to the control plane.
 

@@ -10,6 +10,8 @@
 //! 4. `src/store/pg/databases/commit_probes.rs` turns the gaps between probes into a longer overlap for refresh tokens.
 //!
 //! `docs/operate/database-failover.md` has the limits.
+//!
+//! `src/service/health/` notices a new primary that lacks commits.
 
 mod primary_search;
 mod queue;

@@ -3,6 +3,8 @@
 //! First the signature must fit a published key of the token's issuer. Then the tenant, client, session and account
 //! must still be live, according to the view and the user database, so a token ends with its session and not at its
 //! `exp`. A look-up that fails refuses the request. The key is chosen by issuer, tenant and kid alone.
+//!
+//! `sessions::api_keys` checks API keys.
 
 pub(crate) mod session_state;
 

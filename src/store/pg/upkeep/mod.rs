@@ -1,4 +1,6 @@
 //! The turns of jobs, and the deletion of expired rows.
+//!
+//! `DeletionClock` in `src/service/health/` gives the time by which rows count as expired.
 
 pub mod expired_rows;
 pub mod jobs;
