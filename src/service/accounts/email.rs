@@ -88,9 +88,6 @@ impl AccountChanges {
         (user.email, user.email_verified) = (new, is_verified);
         user.updated_at = work.users().set_email(user, now).await?;
         work.audit().note_changes(user.id.to_string(), AuditChanges::of_profile(&before, user))?;
-        if matches!(by, EmailChanger::User) {
-            work.users().end_doubt_of_owner(user.id).await?;
-        }
         Ok(Ok(()))
     }
 

@@ -14,6 +14,7 @@ use crate::audit::{AccountAction, Requester};
 use crate::delivery::mail::Recipient;
 use crate::delivery::sent_codes::{CodeUse, too_recent};
 use crate::request::limits::{LimitedAccount, LimitedAction};
+use crate::sources::linker::is_session_of_creator;
 use crate::tokens::authenticator::token_user_of;
 use crate::{Code, Principal, Result};
 
@@ -109,6 +110,12 @@ impl OwnAccountService {
             let new = self.0.codes.use_code(&mut work, of(CodePurpose::NewAddress), new_code).await?;
             let new = new.filter(|_| !user.email_verified || old.as_deref() == Some(user.email.as_str()));
             let new = new.and_then(|new| Email::parse(&new).ok()).ok_or(Code::InvalidMailToken)?;
+            // After a login by email code, a stranger may still have the password.
+            let login =
+                self.0.factors.session_authentication(&mut work, &token_user, self.0.clock.now()).await?;
+            if is_session_of_creator(&mut work, &entry.tenant, &user, &login.amr).await? {
+                work.users().end_doubt_of_owner(user.id).await?;
+            }
             self.0
                 .accounts
                 .change_email(&mut work, &entry.tenant, &mut user, new, true, EmailChanger::User)

@@ -48,7 +48,7 @@ impl RegistrationService {
         let user = confirmed.map(|confirmed| confirmed.user);
         let event = event(requester, &presented, AccountAction::VerifyEmail, user);
         let is_by_creator = match login.filter(|login| Some(login.user.id) == user) {
-            Some(login) => is_session_of_creator(&mut work, tenant, &login.user, &login.session).await?,
+            Some(login) => is_session_of_creator(&mut work, tenant, &login.user, &login.session.amr).await?,
             None => false,
         };
         match confirmed {

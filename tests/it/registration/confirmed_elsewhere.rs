@@ -121,6 +121,39 @@ async fn confirming_again_after_a_login_by_mailed_code_keeps_the_doubt() {
 }
 
 #[tokio::test]
+async fn a_change_of_the_email_address_ends_the_doubt_only_after_a_login_by_password() {
+    const PAGE: &str = "/account/address?tenant_id=acme";
+    const NEW: &str = "new@example.org";
+    for is_by_password in [false, true] {
+        let settings = json!({"logins": {"mailCode": true}, "organizations": {"selfCreation": true}});
+        let mailing = Mailing::with_ways(settings).await;
+        let (world, mut owner) = (&mailing.world, mailing.world.visitor());
+        register_and_confirm(&mailing, ADA).await;
+        if is_by_password {
+            owner.sit(ADA).await;
+        } else {
+            let (page, mail) = Box::pin(mailing.mail_after(owner.ask_for_code(ADA))).await;
+            owner.submit(&page, &[("code", &mail.unwrap().code())]).await;
+        }
+        world.sql("DELETE FROM mail_outbox").await;
+        let sent = mailing.sink.mails().len();
+        owner.use_page(PAGE, &[("do", "send"), ("email", NEW)]).await.shows(200, "Code sent to");
+        let mails = mailing.delivered(sent + 2).await;
+        let [old, new] =
+            [ADA, NEW].map(|to| mails.iter().rfind(|mail| mail.header("To").contains(to)).unwrap().code());
+        owner
+            .use_page(PAGE, &[("do", "confirm"), ("email", NEW), ("old_code", &old), ("new_code", &new)])
+            .await;
+
+        let token = world.login("acme", NEW).await.access;
+        let created = world.ask("POST", "/v1/me/organizations", &token, json!({"name": "Own"})).await;
+        assert_eq!(created.status.is_success(), is_by_password, "{}", created.text());
+        drop(owner);
+        mailing.end().await;
+    }
+}
+
+#[tokio::test]
 async fn a_companys_provider_removes_a_password_that_may_be_a_strangers() {
     let (mailing, company) = Mailing::with_company(&[]).await;
     let world = &mailing.world;

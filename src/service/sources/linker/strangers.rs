@@ -240,9 +240,9 @@ pub(crate) async fn is_session_of_creator(
     work: &mut UnitOfWork,
     tenant: &Tenant,
     user: &User,
-    session: &BrowserSession,
+    amr: &[String],
 ) -> Result<bool> {
-    match FirstFactor::from_amr(&session.amr) {
+    match FirstFactor::from_amr(amr) {
         _ if !user.email_verified => Ok(true),
         Some(FirstFactor::Password) => has_first_password(work, user).await,
         Some(FirstFactor::Provider(name)) => {
