@@ -2,6 +2,8 @@
 //!
 //! The site's cookie names a token family of the client. Every check reads that family and asks for the access decision, so
 //! nothing has to expire after a logout or a change of the rules.
+//!
+//! The proxy's request arrives in `src/http/api/oauth2/forward_auth.rs`.
 
 mod api_key;
 mod headers;

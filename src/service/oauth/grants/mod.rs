@@ -1,4 +1,6 @@
 //! The token endpoint (RFC 6749 §3.2).
+//!
+//! Each grant has a module. `access::delegation` says what an exchanged token may do.
 
 mod batched_exchange;
 mod client_credentials;

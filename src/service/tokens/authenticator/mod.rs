@@ -4,7 +4,7 @@
 //! must still be live, according to the view and the user database, so a token ends with its session and not at its
 //! `exp`. A look-up that fails refuses the request. The key is chosen by issuer, tenant and kid alone.
 //!
-//! `sessions::api_keys` checks API keys.
+//! `tokens::dpop` decides who may use a bound token. `sessions::api_keys` checks API keys.
 
 pub(crate) mod session_state;
 
