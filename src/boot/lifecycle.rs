@@ -150,6 +150,8 @@ impl Lifecycle {
     /// Waits for SIGTERM, SIGINT or the failure of a task, then drains. Returns when every task is joined.
     pub(super) async fn run(self, mut signals: Signals) -> Exit {
         tokio::select! {
+            // `hellojohn dev` gives the soft signal at the same signal, which must not count as a further one.
+            biased;
             name = signals.next() => {
                 tracing::info!(signal = name, delay = ?self.delay, grace = ?self.grace, "stopping");
                 if name == SIGTERM {
@@ -316,6 +318,25 @@ mod tests {
         };
         let (exit, ()) = tokio::join!(run, signals);
         assert_eq!(exit, Exit::Clean);
+    }
+
+    #[tokio::test]
+    async fn a_signal_that_has_also_given_the_soft_signal_counts_once() {
+        // An unbiased choice would go wrong in every second round.
+        for _ in 0..20 {
+            let life = life();
+            let shutdown = life.shutdown().clone();
+            let (signals, mut watcher) = (Signals::install().unwrap(), Signals::install().unwrap());
+            raise(Sig::SIGTERM).unwrap();
+            watcher.next().await;
+            shutdown.soft.cancel();
+            life.spawn("brief", async {
+                tokio::time::sleep(Duration::from_millis(10)).await;
+                Ok::<(), Infallible>(())
+            });
+            assert_eq!(life.run(signals).await, Exit::Clean);
+            assert!(!shutdown.hard.is_cancelled());
+        }
     }
 
     #[tokio::test]
