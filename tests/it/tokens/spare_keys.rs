@@ -42,7 +42,7 @@ struct KeyCountingRng(ControlPlane, Mutex<BTreeSet<usize>>);
 
 impl Rng for KeyCountingRng {
     fn fill(&self, out: &mut [u8]) {
-        self.1.lock().unwrap().insert(self.0.view().global_keys().keys().len());
+        self.1.lock().unwrap().insert(self.0.whole_view().global_keys().keys().len());
         OsRng.fill(out);
     }
 }
