@@ -18,6 +18,7 @@ pub mod provisioning;
 pub mod roles;
 pub mod runtime;
 pub mod saml;
+pub mod search_text;
 pub mod sessions;
 pub mod sources;
 pub mod users;
