@@ -8,7 +8,7 @@ use axum::response::IntoResponse as _;
 use hellojohn_api::operations::audit::{AuditItem, AuditListQuery, ListAuditEvents};
 use hellojohn_api::page::{DEFAULT_LIMIT, MAX_LIMIT};
 use hellojohn_control::Slug;
-use hellojohn_domain::values::spreadsheet::as_text;
+use hellojohn_domain::values::spreadsheet::{csv_head, csv_line};
 use hellojohn_service::{AdminTask, Code, Error};
 use serde::Serialize;
 use serde_json::{Value, json};
@@ -101,7 +101,7 @@ pub(crate) async fn live(visit: Visit) -> Shown {
 /// Only the file and one page of events are in memory.
 pub(crate) async fn download(visit: Visit) -> Shown {
     let (query, is_csv) = (query_of(&visit)?, visit.value("format") == "csv");
-    let mut body = if is_csv { csv_head().map_err(Error::internal)? } else { Vec::new() };
+    let mut body = if is_csv { csv_head(COLUMNS).into_bytes() } else { Vec::new() };
     let (mut cursor, mut patience) = (String::new(), DOWNLOAD_PATIENCE);
     for _ in 0..DOWNLOAD_PAGES {
         let page = visit.read(ListAuditEvents::call().query(&query).limit(MAX_LIMIT).cursor(&cursor)).await?;
@@ -109,8 +109,7 @@ pub(crate) async fn download(visit: Visit) -> Shown {
         let names = UserNames::read_within(&visit, &actions, patience).await;
         patience = patience.saturating_sub(began.elapsed());
         if is_csv {
-            let rows: Vec<Value> = page.items.iter().map(|event| csv_row(event, &names)).collect();
-            append_csv(&mut body, &rows).map_err(Error::internal)?;
+            body.extend(page.items.iter().flat_map(|event| line_of(&csv_row(event, &names)).into_bytes()));
         } else {
             for event in &page.items {
                 body.extend(format!("{}\n", with_emails(event, &names)).into_bytes());
@@ -180,31 +179,9 @@ fn query_of(visit: &Visit) -> Result<AuditListQuery, Error> {
     })
 }
 
-/// RFC 4180.
-fn csv_writer(file: &mut Vec<u8>) -> csv::Writer<&mut Vec<u8>> {
-    csv::WriterBuilder::new()
-        .quote_style(csv::QuoteStyle::Always)
-        .terminator(csv::Terminator::CRLF)
-        .from_writer(file)
-}
-
-/// The mark by which spreadsheets know UTF-8, and the names of the columns.
-fn csv_head() -> Result<Vec<u8>, csv::Error> {
-    let mut file = "\u{feff}".as_bytes().to_vec();
-    let mut writer = csv_writer(&mut file);
-    writer.write_record(COLUMNS)?;
-    writer.flush()?;
-    drop(writer);
-    Ok(file)
-}
-
 /// The columns are the fields of the JSON download.
-fn append_csv(file: &mut Vec<u8>, events: &[Value]) -> Result<(), csv::Error> {
-    let mut writer = csv_writer(file);
-    for event in events {
-        writer.write_record(COLUMNS.map(|column| as_text(event[column].as_str().unwrap_or_default())))?;
-    }
-    Ok(writer.flush()?)
+fn line_of(event: &Value) -> String {
+    csv_line(COLUMNS.map(|column| event[column].as_str().unwrap_or_default()))
 }
 
 #[cfg(test)]
@@ -214,9 +191,9 @@ mod tests {
     #[test]
     fn cells_stay_text_in_a_spreadsheet() {
         let agents = ["=1+1", " @SUM(A1)", "curl;=cmd()", "Mozilla/5.0 (X11; Linux) \"ñ\""];
-        let mut bytes = csv_head().unwrap();
-        append_csv(&mut bytes, &agents.map(|agent| json!({"user_agent": agent}))).unwrap();
-        let rows = csv::Reader::from_reader(bytes.as_slice()).into_records();
+        let mut file = csv_head(COLUMNS);
+        file.extend(agents.map(|agent| line_of(&json!({"user_agent": agent}))));
+        let rows = csv::Reader::from_reader(file.as_bytes()).into_records();
         let cells: Vec<String> = rows.map(|row| row.unwrap()[9].to_owned()).collect();
         assert_eq!(cells, ["'=1+1", "' @SUM(A1)", "curl;'=cmd()", agents[3]]);
     }

@@ -1,17 +1,25 @@
 //! Writes CSV files in which a spreadsheet takes every cell as text.
 
-/// RFC 4180, with the mark by which spreadsheets know UTF-8.
+/// A whole file.
 pub fn write_csv<const N: usize>(columns: [&str; N], rows: impl Iterator<Item = [String; N]>) -> String {
-    let mut file = String::from('\u{feff}');
-    for row in std::iter::once(columns.map(str::to_owned)).chain(rows) {
-        file.push_str(&row.map(|cell| format!("\"{}\"", as_text(&cell).replace('"', "\"\""))).join(","));
-        file.push_str("\r\n");
-    }
+    let mut file = csv_head(columns);
+    file.extend(rows.map(csv_line));
     file
 }
 
+/// The mark by which spreadsheets know UTF-8, and the names of the columns.
+pub fn csv_head<'a>(columns: impl IntoIterator<Item = &'a str>) -> String {
+    format!("\u{feff}{}", csv_line(columns))
+}
+
+/// One record of RFC 4180.
+pub fn csv_line<T: AsRef<str>>(cells: impl IntoIterator<Item = T>) -> String {
+    let quoted = cells.into_iter().map(|cell| format!("\"{}\"", as_text(cell.as_ref()).replace('"', "\"\"")));
+    format!("{}\r\n", quoted.collect::<Vec<_>>().join(","))
+}
+
 /// A cell that no spreadsheet takes for a formula. One that splits at semicolons begins a new cell after each of them.
-pub fn as_text(cell: &str) -> String {
+fn as_text(cell: &str) -> String {
     let guarded = |part: &str| {
         let is_formula = part
             .trim_start_matches([' ', '"'])
