@@ -147,7 +147,7 @@ pub fn surface() -> Surface<ConsoleState> {
         .page(Get, "/tenants/{slug}/attributes", Administrator, users::attributes::list)
         .form("/tenants/{slug}/attributes/_new", EVERY_WRITE, users::attributes::edit)
         .form("/tenants/{slug}/attributes/{id}", EVERY_WRITE, users::attributes::edit)
-        .page(Get, "/tenants/{slug}/applications", Administrator, applications::pages::list)
+        .page(Get, "/tenants/{slug}/applications", Administrator, applications::list::show)
         .form(
             "/tenants/{slug}/applications/{id}",
             ToEdit(applications::pages::changes_access),

@@ -65,6 +65,14 @@ pub fn list(language: Language, items: &[&str]) -> String {
     }
 }
 
+/// A count with narrow spaces between its thousands, which no language takes for a decimal mark.
+pub fn group_digits(count: u64) -> String {
+    match count / 1000 {
+        0 => count.to_string(),
+        thousands => format!("{}\u{202f}{:03}", group_digits(thousands), count % 1000),
+    }
+}
+
 /// A day and a time of day, in UTC.
 pub fn moment(language: Language, moment: Timestamp) -> String {
     let minutes = moment.secs().rem_euclid(24 * 60 * 60) / 60;
@@ -134,6 +142,11 @@ mod tests {
             assert_eq!(device(Language::ENGLISH, Some(said)), shown);
         }
         assert_eq!(device(Language::parse("es").unwrap(), None), "Dispositivo desconocido");
+    }
+
+    #[test]
+    fn thousands_stand_apart() {
+        assert_eq!([0, 999, 1_020_003].map(group_digits), ["0", "999", "1\u{202f}020\u{202f}003"]);
     }
 
     #[test]

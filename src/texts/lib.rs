@@ -7,7 +7,7 @@ mod tenant_texts;
 
 use std::collections::BTreeMap;
 
-pub use formats::{ago, day, device, duration, list, moment};
+pub use formats::{ago, day, device, duration, group_digits, list, moment};
 pub use languages::LanguageSet;
 pub use tenant_texts::{
     PAGE_TEXTS, TenantTexts, check_tenant_text, find_tenant_text, tenant_placeholders, tenant_text,

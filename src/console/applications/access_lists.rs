@@ -2,23 +2,30 @@
 
 use axum::http::{HeaderValue, header};
 use axum::response::IntoResponse as _;
-use hellojohn_api::operations::access_lists::{
-    AllowedApplication, AllowedUser, ListAllowedApplications, ListAllowedUsers,
-};
+use hellojohn_api::operations::access_lists::{AllowedUser, ListAllowedApplications, ListAllowedUsers};
 use hellojohn_api::page::{CountedPage, MAX_LIMIT};
 use hellojohn_api::{ApiCall, Operation};
+use hellojohn_http::pages::table::{ListLayout, ListTable};
 use hellojohn_service::{AdminTask, Code, Error};
 use serde::de::DeserializeOwned;
 use serde_json::json;
 
 use super::pages::OpenApplication;
 use crate::Shown;
-use crate::frame::api::ApiProblem;
+use crate::frame::api::{ApiProblem, segment};
 use crate::frame::visit::Visit;
 use crate::users::list::UserLine;
 
 /// Most rows of a download, which must be ready within the time limit of a request.
 const MAX_DOWNLOAD_ROWS: usize = 20_000;
+
+const USERS_APPLICATIONS: ListLayout = ListLayout {
+    name: "allowed",
+    searched: &["name", "client_id", "through"],
+    orders: &["name_asc", "last_used_at_desc"],
+    csv: &["client_id", "name", "through", "last_used_at"],
+    ..ListLayout::PLAIN
+};
 
 pub(crate) async fn users(visit: Visit) -> Shown {
     let (open, call) = (OpenApplication::read(&visit).await?, ListAllowedUsers::call(&visit.slug, &visit.id));
@@ -31,26 +38,31 @@ pub(crate) async fn users(visit: Visit) -> Shown {
 
 pub(crate) async fn applications(visit: Visit) -> Shown {
     let user = UserLine::read(&visit, &visit.id).await?;
-    let call = ListAllowedApplications::call(&visit.id).tenant(&visit.slug);
-    if visit.value("format") == "csv" {
-        return download(
-            &user.account.id.to_string(),
-            AllowedApplication::to_csv(&read_all(&visit, call).await?),
-        );
+    let query = visit.parts.uri.query().unwrap_or_default();
+    let table = read_applications(&visit, &visit.id, query).await?;
+    if table.wants_csv() {
+        return Ok(table.csv(&format!("access-{}", user.account.id)));
     }
-    let page = visit.read(call.cursor(visit.value("cursor"))).await?;
-    visit.show("person_applications", json!({"user": user, "applications": page}))
+    visit.show("person_applications", json!({"user": user, "applications": table}))
 }
 
 /// The beginning of the list, for the user's page. `None` if the visitor may not read applications.
 pub(crate) async fn read_first_applications(
     visit: &Visit,
     user: &str,
-) -> Result<Option<CountedPage<AllowedApplication>>, ApiProblem> {
+) -> Result<Option<ListTable>, ApiProblem> {
     if !visit.rights().may(AdminTask::Read) {
         return Ok(None);
     }
-    visit.read(ListAllowedApplications::call(user).tenant(&visit.slug)).await.map(Some)
+    read_applications(visit, user, "").await.map(Some)
+}
+
+async fn read_applications(visit: &Visit, user: &str, query: &str) -> Result<ListTable, ApiProblem> {
+    let all = Box::pin(read_all(visit, ListAllowedApplications::call(user).tenant(&visit.slug))).await?;
+    let page_url = visit.tenant_page(&format!("/people/{}/applications", segment(user)));
+    let mut table = ListTable::new(&USERS_APPLICATIONS, &page_url, query);
+    table.set_all(all.iter().map(|application| json!(application)));
+    Ok(table)
 }
 
 /// A file with only a part of the list would pass for the whole, so a longer list is refused.

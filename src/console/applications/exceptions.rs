@@ -6,17 +6,24 @@ use hellojohn_api::operations::clients::ShownClient;
 use hellojohn_api::operations::used_uris::{AdoptUsedUris, ChosenUris, ListUsedUris};
 use hellojohn_control::documents::{Client, ClientExceptions};
 use hellojohn_control::field;
+use hellojohn_http::pages::table::ListLayout;
 use hellojohn_service::WriteCondition;
 use serde_json::{Value, json};
 
 use super::pages::OpenApplication;
 use crate::Shown;
+use crate::audit::names::client_label;
 use crate::forms::fields::{CLIENT, FormControl, texts_in};
 use crate::frame::api::segment;
 use crate::frame::visit::{Visit, go_to};
 
-/// Applications on one page of the list.
-const PAGE_SIZE: usize = 50;
+const EXCEPTIONS: ListLayout = ListLayout {
+    name: "exceptions",
+    searched: &["name", "client_id", "exception.label", "exception.entries"],
+    orders: &["name_asc", "exception.label_asc"],
+    csv: &["name", "client_id", "exception.label", "exception.entries"],
+    ..ListLayout::PLAIN
+};
 
 pub(super) fn has_exceptions(client: &Client) -> bool {
     client.exceptions.as_ref().is_some_and(|exceptions| *exceptions != ClientExceptions::default())
@@ -39,17 +46,15 @@ fn exceptions_of(visit: &Visit, client: &Arc<Client>) -> Vec<Value> {
 }
 
 pub(crate) async fn list(visit: Visit) -> Shown {
-    let (entry, cursor) = (visit.read_tenant().await?, visit.value("cursor"));
-    let mut clients =
-        entry.clients.values().filter(|client| client.client_id.as_str() > cursor && has_exceptions(client));
-    let listed: Vec<&Arc<Client>> = clients.by_ref().take(PAGE_SIZE).collect();
-    let next_cursor = clients.next().and(listed.last()).map(|client| client.client_id.as_str());
-    let rows = listed.iter().map(|client| {
-        let page = visit.tenant_page(&format!("/applications/{}", segment(client.client_id.as_str())));
-        json!({"name": client.name, "page": page, "exceptions": exceptions_of(&visit, client)})
-    });
-    let rows: Vec<Value> = rows.collect();
-    visit.show("exceptions", json!({"rows": rows, "page": {"next_cursor": next_cursor}}))
+    let (entry, mut rows) = (visit.read_tenant().await?, Vec::new());
+    for client in entry.clients.values().filter(|client| has_exceptions(client)) {
+        for exception in exceptions_of(&visit, client) {
+            rows.push(
+                json!({"name": client_label(client), "client_id": client.client_id, "exception": exception}),
+            );
+        }
+    }
+    visit.show_list("exceptions", &EXCEPTIONS, rows, json!({}))
 }
 
 fn keeps_wildcards(client: &Value) -> bool {

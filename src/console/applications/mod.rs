@@ -8,6 +8,7 @@ pub(crate) mod connect_tiles;
 mod example_programs;
 pub(crate) mod exceptions;
 pub(crate) mod instructions;
+pub(crate) mod list;
 pub(crate) mod pages;
 pub(crate) mod provisioning;
 pub(crate) mod provisioning_trial;

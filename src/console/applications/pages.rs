@@ -1,4 +1,4 @@
-//! The applications (clients) of a tenant: their list, and the tabs of one.
+//! The tabs of an application (client).
 
 use std::sync::Arc;
 
@@ -6,10 +6,10 @@ use hellojohn_api::operations::audit::AuditListQuery;
 use hellojohn_api::operations::clients::{ClientFilter, GetClient, ListClients, PutClient, ShownClient};
 use hellojohn_api::operations::tenants::ShownTenant;
 use hellojohn_api::{ApiCall, PageOf};
-use hellojohn_control::documents::{Client, ClientType, FieldPath, GrantType};
+use hellojohn_control::documents::{Client, ClientOrganizations, ClientType, FieldPath, GrantType};
 use hellojohn_control::{ClientId, TenantEntry, Timestamp, field};
 use hellojohn_domain::applications::client_kind::is_service;
-use hellojohn_domain::control_plane::config_warnings::{ConfigWarning, find_warnings};
+use hellojohn_domain::control_plane::config_warnings::find_warnings;
 use hellojohn_domain::oauth::consent::ADMIN_SCOPE;
 use hellojohn_service::{Code, Error};
 use serde::Serialize;
@@ -22,7 +22,6 @@ use crate::audit::events::read_events;
 use crate::forms::editor::Editor;
 use crate::forms::fields::CLIENT;
 use crate::frame::api::{ApiProblem, segment};
-use crate::frame::list_total::list_total;
 use crate::frame::visit::{Visit, VisitParts, go_to};
 use crate::sources::logins::method_choices;
 
@@ -56,7 +55,7 @@ pub(crate) async fn find_clients(
 
 /// What the list and every tab say about an application.
 #[derive(Serialize)]
-struct ApplicationSummary<'a> {
+pub(super) struct ApplicationSummary<'a> {
     name: &'a str,
     client_id: &'a ClientId,
     page: String,
@@ -68,6 +67,7 @@ struct ApplicationSummary<'a> {
     allowed: Option<&'a [String]>,
     /// Whether it refuses the accounts that organizations created.
     excludes: bool,
+    requires_organization: bool,
     administers: bool,
     has_secret: bool,
     has_exceptions: bool,
@@ -75,7 +75,7 @@ struct ApplicationSummary<'a> {
 }
 
 impl<'a> ApplicationSummary<'a> {
-    fn of(visit: &Visit, client: &'a Client) -> Self {
+    pub(super) fn of(visit: &Visit, client: &'a Client) -> Self {
         Self {
             name: &client.name,
             client_id: &client.client_id,
@@ -92,6 +92,7 @@ impl<'a> ApplicationSummary<'a> {
             enabled: client.enabled,
             allowed: client.access.as_ref().map(|access| access.allow.as_slice()),
             excludes: client.exclude_organization_accounts,
+            requires_organization: client.organizations == ClientOrganizations::Required,
             administers: administers(client),
             has_secret: !client.secrets.is_empty() && client.workload.is_none(),
             has_exceptions: has_exceptions(client),
@@ -146,28 +147,6 @@ fn is_device(client: &Client) -> bool {
 
 pub(crate) fn administers(client: &Client) -> bool {
     client.admin_role.is_some() || client.scopes.iter().any(|scope| scope.as_str() == ADMIN_SCOPE)
-}
-
-pub(crate) async fn list(visit: Visit) -> Shown {
-    let q = visit.value("q");
-    let page = find_clients(&visit, ListClients::call(&visit.slug).cursor(visit.value("cursor"))).await?;
-    let entry = visit.read_tenant().await?;
-    let (tenant, mut rows) = (shown_tenant(&entry), Vec::new());
-    for client in page.items.iter().filter_map(|item| entry.clients.get(item.client_id.as_str())) {
-        let shown = json!(ShownClient::from(client));
-        let warnings = find_warnings(&tenant, Some((&shown, entry.scopes.scopes.as_slice())));
-        let is_open = warnings.contains(&ConfigWarning::OpenToStrangers);
-        let gets_more =
-            warnings.iter().any(|warning| matches!(warning, ConfigWarning::UnlistedScopes { .. }));
-        let is_open_to_organizations = warnings.contains(&ConfigWarning::OpenToOrganizations);
-        rows.push((ApplicationSummary::of(&visit, client), is_open, is_open_to_organizations, gets_more));
-    }
-    let any_exceptions = entry.clients.values().any(|client| has_exceptions(client));
-    let total = list_total(&visit, &page, Some(entry.clients.len()));
-    visit.show(
-        "applications",
-        json!({"rows": rows, "page": {"next_cursor": page.next_cursor}, "q": q, "total": total, "any_exceptions": any_exceptions}),
-    )
 }
 
 pub(crate) async fn edit(visit: Visit) -> Shown {

@@ -7,6 +7,7 @@ use hellojohn_api::operations::scopes::{PutScopes, PutScopesBody, PutScopesQuery
 use hellojohn_control::documents::{Scope, ScopeCatalogue};
 use hellojohn_control::{ScopesMode, TenantEntry};
 use hellojohn_domain::applications::missing_scopes;
+use hellojohn_http::pages::table::ListLayout;
 use hellojohn_service::{AdminTask, Code, Error};
 use serde::Serialize;
 use serde_json::{Value, json};
@@ -18,18 +19,13 @@ use crate::forms::form_values::patched;
 use crate::frame::api::{ApiProblem, ApiReply};
 use crate::frame::visit::{Visit, go_to};
 
-#[derive(Serialize)]
-struct ScopesPage<'a> {
-    scopes: Vec<ListedScope<'a>>,
-}
-
-#[derive(Serialize)]
-struct ListedScope<'a> {
-    name: &'a str,
-    description: &'a str,
-    claims: BTreeSet<&'a String>,
-    applications: usize,
-}
+const SCOPES: ListLayout = ListLayout {
+    name: "scopes",
+    searched: &["name", "description", "claims"],
+    orders: &["name_asc", "applications_desc"],
+    csv: &["name", "description", "claims", "applications"],
+    ..ListLayout::PLAIN
+};
 
 #[derive(Serialize)]
 struct ScopePage<'a> {
@@ -44,13 +40,18 @@ pub(crate) async fn list(visit: Visit) -> Shown {
         return Box::pin(edit(visit)).await;
     }
     let entry = visit.read_tenant().await?;
-    let scopes = entry.scopes.scopes.iter().map(|scope| ListedScope {
-        name: scope.name.as_str(),
-        description: &scope.description,
-        claims: scope.claims.iter().chain(scope.claim_sources.keys()).collect(),
-        applications: entry.clients.values().filter(|client| client.scopes.contains(&scope.name)).count(),
+    let rows = entry.scopes.scopes.iter().map(|scope| {
+        let claims: BTreeSet<&String> = scope.claims.iter().chain(scope.claim_sources.keys()).collect();
+        let applications =
+            entry.clients.values().filter(|client| client.scopes.contains(&scope.name)).count();
+        json!({
+            "name": scope.name.as_str(),
+            "description": scope.description,
+            "claims": claims,
+            "applications": applications,
+        })
     });
-    visit.show("scopes", ScopesPage { scopes: scopes.collect() })
+    visit.show_list("scopes", &SCOPES, rows, json!({}))
 }
 
 /// Changes a scope, adds it or removes it. Without a name in the path, the form asks for one.

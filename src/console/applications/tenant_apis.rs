@@ -2,6 +2,7 @@
 
 use hellojohn_control::documents::{ShownObject, Tenant, TenantApi};
 use hellojohn_control::field;
+use hellojohn_http::pages::table::ListLayout;
 use hellojohn_service::{AdminTask, Code, Error};
 use serde_json::json;
 
@@ -12,9 +13,27 @@ use crate::forms::fields::{TENANT_API, texts_in};
 use crate::frame::api::{ApiProblem, segment};
 use crate::frame::visit::{Visit, go_to};
 
+const APIS: ListLayout = ListLayout {
+    name: "apis",
+    searched: &["name", "resource", "scopes", "allow"],
+    orders: &["name_asc", "resource_asc"],
+    csv: &["name", "resource", "scopes", "everybody", "allow", "agents"],
+    ..ListLayout::PLAIN
+};
+
 pub(crate) async fn list(visit: Visit) -> Shown {
     let entry = visit.read_tenant().await?;
-    visit.show("apis", json!({"apis": Vec::from_iter(&entry.tenant.settings.apis)}))
+    let rows = entry.tenant.settings.apis.iter().map(|(name, api)| {
+        json!({
+            "name": name,
+            "resource": api.resource,
+            "scopes": api.scopes,
+            "everybody": api.everybody,
+            "allow": api.allow,
+            "agents": api.agents,
+        })
+    });
+    visit.show_list("apis", &APIS, rows, json!({}))
 }
 
 /// Changes an API. Without a name in the path, the form asks for one and adds the API.

@@ -1,15 +1,17 @@
 //! Writes to the control plane: the list, and one change with its revert.
 
-use hellojohn_api::PageOf;
+use futures::FutureExt as _;
 use hellojohn_api::operations::changes::{
     ChangeFilter, GetChange, ListChanges, RevertChange, ShownChange, ShownMember,
 };
+use hellojohn_api::page::CountedPage;
 use hellojohn_control::audit::DocumentFate;
 use hellojohn_control::documents::TenantSettings;
 use hellojohn_control::field;
+use hellojohn_http::pages::table::{ListLayout, ListTable};
 use hellojohn_texts::{Language, text};
 use serde::Serialize;
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use super::names::UserNames;
 use super::sentences::{RecordedAction, SentencePart};
@@ -18,15 +20,25 @@ use crate::forms::fields::{
     ATTRIBUTE, CLIENT, DIRECTORY, FormControl, FormField, GROUP, PROVIDER, PROVISIONING, SCIM_SOURCE, SCOPE,
     SETUP_LINK, TENANT, TENANT_API, WEBHOOK, label_of,
 };
+use crate::frame::api::ApiProblem;
 use crate::frame::visit::{Visit, go_to, with_query};
 
-#[derive(Serialize)]
-struct ChangeListView<'a> {
-    page: PageOf<ChangeView<'a>>,
-    query: &'a str,
-    tenant_id: &'a str,
-    target: &'a str,
-}
+const CHANGES: ListLayout = ListLayout {
+    name: "changes",
+    filters: &["target"],
+    csv: &[
+        "change.id",
+        "change.at",
+        "change.tenant_id",
+        "change.action",
+        "change.target",
+        "change.actor",
+        "actor_email",
+        "changed",
+        "change.undone",
+    ],
+    ..ListLayout::PLAIN
+};
 
 #[derive(Serialize)]
 struct ChangeView<'a> {
@@ -44,18 +56,33 @@ struct FieldDifference {
 }
 
 pub(crate) async fn list(visit: Visit) -> Shown {
+    let page_url = with_query("/changes", &[("tenant_id", visit.value("tenant_id"))]);
+    let mut table = visit.table_at(&CHANGES, &page_url);
+    if table.wants_csv() {
+        return table.stream_csv(CHANGES.name, move |page| read_rows(visit.clone(), page).boxed()).await;
+    }
+    let page = Box::pin(read_rows(visit.clone(), table.clone())).await?;
+    table.set_page(page);
     let (tenant_id, target) = (visit.value("tenant_id"), visit.value("target"));
+    visit.show("changes", json!({"table": table, "tenant_id": tenant_id, "target": target}))
+}
+
+async fn read_rows(visit: Visit, table: ListTable) -> Result<CountedPage<Value>, ApiProblem> {
     let filter =
-        ChangeFilter { tenant_id: visit.given("tenant_id"), target: visit.given("target"), action: None };
-    let changes = visit.read(ListChanges::call().query(&filter).cursor(visit.value("cursor"))).await?;
+        ChangeFilter { tenant_id: visit.given("tenant_id"), target: table.given("target"), action: None };
+    let changes =
+        visit.read(ListChanges::call().query(&filter).cursor(table.cursor()).limit(table.limit())).await?;
     let actions: Vec<_> = changes.items.iter().map(action_of).collect();
     let names = UserNames::read(&visit, &actions).await;
-    let numbered = changes.items.iter().enumerate();
-    let items =
-        numbered.map(|(index, change)| describe(change, &changes.items[index + 1..], &names)).collect();
-    let page = PageOf { items, next_cursor: changes.next_cursor };
-    let query = with_query("", &[("tenant_id", tenant_id), ("target", target)]);
-    visit.show("changes", ChangeListView { page, query: query.trim_start_matches('?'), tenant_id, target })
+    let mut rows = Vec::new();
+    for (index, (change, action)) in changes.items.iter().zip(&actions).enumerate() {
+        let mut row = json!(describe(change, &changes.items[index + 1..], &names));
+        let [actor_email, _] = names.emails_of(action);
+        row["actor_email"] = json!(actor_email);
+        row["changed"] = change.members.iter().map(|field| field.member.as_str()).collect();
+        rows.push(row);
+    }
+    Ok(CountedPage { items: rows, next_cursor: changes.next_cursor.clone(), total: None })
 }
 
 /// Shows a change, and takes the form that reverts it.

@@ -18,6 +18,7 @@ macro_rules! scripts {
 pub(super) const STYLE: &str = styles! {
     "base",
     "components",
+    "../../http/pages/templates/table",
     "frame",
     "cluster",
     "overview",
@@ -39,6 +40,7 @@ pub(super) const SCRIPT: &str = scripts! {
     "local_time",
     "panels",
     "select_all",
+    "../../http/pages/templates/table",
     "look",
     "submit_once",
 };

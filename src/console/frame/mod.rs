@@ -9,4 +9,5 @@ pub mod own_admin_ui;
 mod render;
 pub(crate) mod search;
 mod side_bar;
+mod table;
 pub(crate) mod visit;

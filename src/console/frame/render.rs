@@ -5,6 +5,7 @@ use std::sync::{Arc, LazyLock};
 use axum::http::{HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse as _, Response};
 use hellojohn_http::pages::frame::language::RequestLanguage as _;
+use hellojohn_http::pages::table::TABLE_TEMPLATE;
 use hellojohn_http::server::error::ApiError;
 use hellojohn_service::{AdminRights, AdminTask, Error};
 use hellojohn_texts::{self as texts, Language};
@@ -19,7 +20,6 @@ use super::icons::icon;
 use super::side_bar::SideBar;
 use super::visit::VisitParts;
 use crate::Shown;
-use crate::tenants::charts::group_digits;
 
 /// The beginning of the names of the console's texts. Templates leave it out.
 const TEXT_PREFIX: &str = "console_";
@@ -159,13 +159,15 @@ static ENVIRONMENT: LazyLock<Environment<'static>> = LazyLock::new(|| {
     environment.set_undefined_behavior(UndefinedBehavior::SemiStrict);
     environment.set_auto_escape_callback(|_| AutoEscape::Html);
     environment.add_filter("url", |text: String| segment(&text));
-    environment.add_filter("grouped", group_digits);
+    environment.add_filter("grouped", texts::group_digits);
     environment.add_filter("when", time_element);
     environment.add_function("icon", icon);
     environment.set_formatter(
         |out, state, value| if value.is_none() { Ok(()) } else { escape_formatter(out, state, value) },
     );
-    for (name, source) in TEMPLATES.iter().chain(&[PROVIDER_MARK, ATTRIBUTE_FIELDS]) {
+    for (name, source) in
+        TEMPLATES.iter().chain(&[PROVIDER_MARK, ATTRIBUTE_FIELDS, ("table", TABLE_TEMPLATE)])
+    {
         if let Err(error) = environment.add_template(name, source) {
             tracing::error!(%error, name, "cannot render the template of a page");
         }
@@ -191,7 +193,10 @@ struct ConsoleTexts(Language);
 
 impl Object for ConsoleTexts {
     fn get_value(self: &Arc<Self>, name: &minijinja::Value) -> Option<minijinja::Value> {
-        let text = texts::text(self.0, &format!("{TEXT_PREFIX}{}", name.as_str()?));
+        let name = name.as_str()?;
+        // The hosted pages share the texts of the table.
+        let prefix = if name.starts_with("table_") { "" } else { TEXT_PREFIX };
+        let text = texts::text(self.0, &format!("{prefix}{name}"));
         (!text.is_empty()).then(|| text.into())
     }
 }
@@ -309,11 +314,8 @@ mod tests {
             for part in source.split([' ', '(', '[']).filter_map(|word| word.strip_prefix("t.")) {
                 let text: String =
                     part.chars().take_while(|c| c.is_ascii_alphanumeric() || *c == '_').collect();
-                assert_ne!(
-                    texts::text(Language::ENGLISH, &format!("{TEXT_PREFIX}{text}")),
-                    "",
-                    "{name}: {text}"
-                );
+                let texts = Arc::new(ConsoleTexts(Language::ENGLISH));
+                assert!(texts.get_value(&text.as_str().into()).is_some(), "{name}: {text}");
             }
         }
     }

@@ -72,14 +72,6 @@ fn top_of_scale(peak: i64) -> i64 {
     (2..=10).map(|factor| factor * unit).find(|top| *top >= peak && top % 2 == 0).unwrap_or(peak)
 }
 
-/// A count with narrow spaces between its thousands, which no language takes for a decimal mark.
-pub(crate) fn group_digits(count: u64) -> String {
-    match count / 1000 {
-        0 => count.to_string(),
-        thousands => format!("{}\u{202f}{:03}", group_digits(thousands), count % 1000),
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -87,6 +79,5 @@ mod tests {
     #[test]
     fn numbers_on_a_scale_are_easy_to_read() {
         assert_eq!([0, 3, 9, 21, 300, 333_334].map(top_of_scale), [2, 4, 10, 30, 300, 400_000]);
-        assert_eq!([0, 999, 1_020_003].map(group_digits), ["0", "999", "1\u{202f}020\u{202f}003"]);
     }
 }

@@ -1,21 +1,20 @@
 //! The keys that sign a tenant's tokens: its own, or those of the global issuer.
 
-use hellojohn_api::operations::keys::{ImportTenantKey, KeyImport, ListGlobalKeys, ListTenantKeys, ShownKey};
+use hellojohn_api::operations::keys::{ImportTenantKey, KeyImport, ListGlobalKeys, ListTenantKeys};
 use hellojohn_control::documents::IssuerMode;
+use hellojohn_http::pages::table::ListLayout;
 use hellojohn_service::AdminRights;
-use serde::Serialize;
 use serde_json::json;
 
 use crate::Shown;
 use crate::frame::visit::{Visit, go_to};
 
-#[derive(Serialize)]
-struct KeysPage {
-    is_own: bool,
-    issuer: String,
-    /// Empty if the visitor may not read them.
-    keys: Vec<ShownKey>,
-}
+const KEYS: ListLayout = ListLayout {
+    name: "keys",
+    orders: &["not_before_desc", "alg_asc", "state_asc", "retire_at_desc"],
+    csv: &["kid", "alg", "state", "created_at", "not_before", "retire_at"],
+    ..ListLayout::PLAIN
+};
 
 pub(crate) async fn list(visit: Visit) -> Shown {
     let entry = visit.read_tenant().await?;
@@ -28,7 +27,8 @@ pub(crate) async fn list(visit: Visit) -> Shown {
         Vec::new()
     };
     let issuer = visit.app().control_plane.plane().view().issuer_of(&entry);
-    visit.show("keys", KeysPage { is_own, issuer, keys })
+    let rows = keys.iter().map(|key| json!(key));
+    visit.show_list("keys", &KEYS, rows, json!({"is_own": is_own, "issuer": issuer}))
 }
 
 /// Only for a tenant's own keys. On a tenant's page, its key must not become a global one by mistake.

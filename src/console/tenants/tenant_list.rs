@@ -4,22 +4,27 @@ use axum::http::StatusCode;
 use hellojohn_api::PageOf;
 use hellojohn_api::operations::tenants::{ListTenants, PutTenant, TenantFilter};
 use hellojohn_control::documents::{Tenant, TenantStatus};
-use hellojohn_control::{Slug, Timestamp, field};
+use hellojohn_control::{Slug, TenantEntry, Timestamp, field};
 use hellojohn_domain::control_plane::recommended_settings::recommended_tenant;
 use hellojohn_domain::values::derived_slug::derive_slug;
+use hellojohn_http::pages::table::ListLayout;
 use hellojohn_service::WriteCondition;
 use serde::Serialize;
 use serde_json::{Value, json};
 
 use crate::Shown;
 use crate::frame::api::ApiProblem;
-use crate::frame::list_total::list_total;
 use crate::frame::visit::{Visit, go_to};
 
-/// Tenants on a page.
-const PAGE: usize = 50;
+const TENANTS: ListLayout = ListLayout {
+    name: "tenants",
+    searched: &["name", "slug"],
+    orders: &["name_asc", "slug_asc", "applications_desc", "groups_desc", "created_at_desc"],
+    csv: &["name", "slug", "status", "applications", "groups", "managed_by_files", "created_at"],
+    ..ListLayout::PLAIN
+};
 
-/// A tenant of the API's list, with the counts that need no database.
+/// A tenant, with the counts that need no database.
 #[derive(Debug, Serialize)]
 pub(crate) struct TenantRow {
     slug: Slug,
@@ -29,6 +34,20 @@ pub(crate) struct TenantRow {
     applications: usize,
     groups: usize,
     managed_by_files: bool,
+}
+
+impl TenantRow {
+    fn of(entry: &TenantEntry) -> Self {
+        Self {
+            slug: entry.tenant.slug.clone(),
+            name: entry.tenant.name.clone(),
+            status: entry.tenant.status,
+            created_at: entry.tenant.created_at,
+            applications: entry.clients.len(),
+            groups: entry.tenant.settings.groups.len(),
+            managed_by_files: entry.tenant.settings.managed_by_files,
+        }
+    }
 }
 
 #[derive(Serialize)]
@@ -42,30 +61,21 @@ pub(crate) async fn list(visit: Visit) -> Shown {
     if visit.is_post() || !visit.value("new").is_empty() {
         return create(&visit).await;
     }
-    let page = find_tenants(&visit, PAGE).await?;
-    let all = visit.app().control_plane.plane().view().tenants().len();
-    // A tenant's own administrators must not learn how many others there are.
-    let total = list_total(&visit, &page, visit.rights().check_installation().is_ok().then_some(all));
-    visit.show("tenants", json!({"page": page, "total": total, "q": visit.value("q")}))
+    // The call checks the rights, and waits until this node has the visitor's last write.
+    visit.send(ListTenants::call().limit(1)).await?;
+    let (view, own) = (visit.app().control_plane.plane().view(), visit.rights().own_tenant());
+    let visible = view.tenants().values().filter(|entry| own.is_none_or(|own| *own == entry.tenant.slug));
+    visit.show_list("tenants", &TENANTS, visible.map(|entry| json!(TenantRow::of(entry))), json!({}))
 }
 
-/// The tenants that the request's `q` and `cursor` select.
+/// The tenants that the request's `q` selects.
 pub(crate) async fn find_tenants(visit: &Visit, limit: usize) -> Result<PageOf<TenantRow>, ApiProblem> {
     let call = ListTenants::call().query(&TenantFilter { q: visit.given("q") });
-    let page: PageOf<Value> = visit.send(call.cursor(visit.value("cursor")).limit(limit)).await?.parse()?;
+    let page: PageOf<Value> = visit.send(call.limit(limit)).await?.parse()?;
     let view = visit.app().control_plane.plane().view();
     let row = |shown: &Value| {
         let slug = Slug::parse(field!(Tenant.slug).of(shown).as_str()?).ok()?;
-        let entry = view.tenant(&slug)?;
-        Some(TenantRow {
-            name: entry.tenant.name.clone(),
-            status: entry.tenant.status,
-            created_at: entry.tenant.created_at,
-            applications: entry.clients.len(),
-            groups: entry.tenant.settings.groups.len(),
-            managed_by_files: entry.tenant.settings.managed_by_files,
-            slug,
-        })
+        Some(TenantRow::of(view.tenant(&slug)?))
     };
     Ok(PageOf { items: page.items.iter().filter_map(row).collect(), next_cursor: page.next_cursor })
 }

@@ -1,35 +1,49 @@
 //! The webhooks of a tenant, and the state, messages and settings of one.
 
-use hellojohn_api::PageOf;
+use futures::FutureExt as _;
 use hellojohn_api::operations::webhooks::{
     EnableWebhook, ListWebhookMessages, ListWebhooks, ResendWebhookMessages, TestWebhook,
-    WebhookMessageQuery, WebhookResend, WebhookStatus, WebhookStatusList, complete_secret,
+    WebhookMessageQuery, WebhookResend, WebhookStatusList, complete_secret,
 };
+use hellojohn_api::page::CountedPage;
 use hellojohn_control::documents::{ShownObject, Tenant};
 use hellojohn_control::field;
 use hellojohn_domain::events::EventType;
-use hellojohn_domain::events::webhook::WebhookDelivery;
+use hellojohn_http::pages::table::{ListLayout, ListTable, RowSelection};
 use hellojohn_service::{AdminTask, Code, Error};
 use hellojohn_texts::{self as texts, Language};
 use serde::Serialize;
-use serde_json::json;
+use serde_json::{Value, json};
 
 use crate::Shown;
 use crate::forms::editor::{Editor, FormView};
 use crate::forms::fields::WEBHOOK;
-use crate::frame::api::{ApiProblem, ApiReply, segment};
+use crate::frame::api::{ApiProblem, segment};
 use crate::frame::visit::{Visit, go_to};
 
-/// Messages on a page.
-const PAGE: usize = 20;
+const WEBHOOKS: ListLayout = ListLayout {
+    name: "webhooks",
+    searched: &["name", "url"],
+    orders: &["name_asc", "kind_asc", "state_desc", "backlog_desc"],
+    csv: &["name", "url", "kind", "format", "state", "backlog"],
+    ..ListLayout::PLAIN
+};
 
-#[derive(Serialize)]
-struct WebhookPage<'a> {
-    webhook: WebhookStatus,
-    page: PageOf<WebhookDelivery>,
-    only: &'a str,
-    query: String,
-}
+const MESSAGES: ListLayout = ListLayout {
+    name: "messages",
+    filters: &["only"],
+    csv: &[
+        "id",
+        "type",
+        "size",
+        "state",
+        "created_at",
+        "next_attempt_at",
+        "last_attempt.status",
+        "last_attempt.error",
+    ],
+    ..ListLayout::PLAIN
+};
 
 #[derive(Serialize)]
 struct WebhookSettingsPage {
@@ -50,38 +64,75 @@ async fn read_all(visit: &Visit) -> Result<WebhookStatusList, ApiProblem> {
 
 pub(crate) async fn list(visit: Visit) -> Shown {
     let webhooks = read_all(&visit).await?;
-    visit.show("webhooks", webhooks)
+    visit.show_list("webhooks", &WEBHOOKS, webhooks.items.iter().map(|webhook| json!(webhook)), json!({}))
 }
 
 /// Shows a webhook's messages with their attempts, and takes the buttons that send messages.
 pub(crate) async fn messages(visit: Visit) -> Shown {
     let webhook = read_all(&visit).await?.items.into_iter().find(|webhook| webhook.name == visit.id);
     let webhook = webhook.ok_or_else(|| Error::new(Code::RouteNotFound))?;
-    let (below, mut problem) = (webhook_path(&visit.id), None);
-    if let (true, action @ ("test" | "resend" | "enable")) = (visit.is_post(), visit.value("do")) {
-        match send_messages(&visit, action).await {
-            Ok(_) => return go_to(&visit.tenant_page(&format!("{below}?done=webhook_{action}"))),
+    let (mut table, mut problem) = (visit.table(&MESSAGES), None);
+    if let (true, action @ ("test" | "resend" | "resend_selected" | "enable")) =
+        (visit.is_post(), visit.value("do"))
+    {
+        match Box::pin(send_messages(&visit, &table, action)).await {
+            Ok(next) => return go_to(&next),
             Err(refusal) => problem = Some(refusal),
         }
+    } else if table.wants_csv() {
+        return table.stream_csv(MESSAGES.name, move |page| read_messages(visit.clone(), page).boxed()).await;
     }
-    let only = visit.value("only");
-    let call = ListWebhookMessages::call(&visit.slug, &visit.id)
-        .query(&WebhookMessageQuery { only: only.to_owned() });
-    let page = visit.read(call.cursor(visit.value("cursor")).limit(PAGE)).await?;
-    let query = format!("only={}", segment(only));
-    visit.show_again("webhook", WebhookPage { webhook, page, only, query }, problem.as_ref())
+    let page = read_messages(visit.clone(), table.clone()).await?;
+    table.set_page(page);
+    visit.show_again("webhook", json!({"webhook": webhook, "table": table}), problem.as_ref())
 }
 
-async fn send_messages(visit: &Visit, action: &str) -> Result<ApiReply, ApiProblem> {
+async fn read_messages(visit: Visit, table: ListTable) -> Result<CountedPage<Value>, ApiProblem> {
+    let call = ListWebhookMessages::call(&visit.slug, &visit.id)
+        .query(&WebhookMessageQuery { only: table.value("only").to_owned() });
+    let page = visit.read(call.cursor(table.cursor()).limit(table.limit())).await?;
+    let rows = page.items.iter().map(|message| {
+        let mut row = json!(message);
+        row["last_attempt"] = json!(message.attempts.first());
+        row
+    });
+    Ok(CountedPage { items: rows.collect(), next_cursor: page.next_cursor, total: None })
+}
+
+/// Returns the URL of the page that confirms it.
+async fn send_messages(visit: &Visit, table: &ListTable, action: &str) -> Result<String, ApiProblem> {
     let (slug, name) = (&visit.slug, &visit.id);
     match action {
-        "test" => visit.send(TestWebhook::call(slug, name)).await,
-        "enable" => visit.send(EnableWebhook::call(slug, name)).await,
-        _ => {
-            let id = visit.parse_field("id", &json!(visit.given("message")))?;
-            visit.send(ResendWebhookMessages::call(slug, name).body(&WebhookResend { id })).await
+        "test" => visit.send(TestWebhook::call(slug, name)).await?,
+        "enable" => visit.send(EnableWebhook::call(slug, name)).await?,
+        "resend" => {
+            visit.send(ResendWebhookMessages::call(slug, name).body(&WebhookResend::default())).await?
         }
+        _ => {
+            resend_selected(visit, table).await?;
+            return Ok(table.url_with_parameter("done", "webhook_resend"));
+        }
+    };
+    Ok(visit.tenant_page(&format!("{}?done=webhook_{action}", webhook_path(name))))
+}
+
+async fn resend_selected(visit: &Visit, table: &ListTable) -> Result<(), ApiProblem> {
+    let ids = match table.selection()? {
+        RowSelection::Rows(ids) => ids,
+        RowSelection::Matching { total } => {
+            // Only a list of one page has a total.
+            let page = read_messages(visit.clone(), table.clone()).await?;
+            if page.next_cursor.is_some() || page.items.len() as u64 != total {
+                return Err(RowSelection::outdated().into());
+            }
+            page.items.iter().filter_map(|row| row["id"].as_str()).map(str::to_owned).collect()
+        }
+    };
+    for id in ids {
+        let body = WebhookResend { id: Some(visit.parse_field("id", &json!(id))?) };
+        visit.send(ResendWebhookMessages::call(&visit.slug, &visit.id).body(&body)).await?;
     }
+    Ok(())
 }
 
 /// Changes a webhook. Without a name in the path, the form asks for one and adds the webhook.

@@ -2,6 +2,7 @@
 
 use hellojohn_control::documents::{ShownObject, Tenant};
 use hellojohn_control::field;
+use hellojohn_http::pages::table::ListLayout;
 use hellojohn_service::{AdminTask, Code, Error};
 use serde_json::json;
 
@@ -11,10 +12,17 @@ use crate::forms::fields::ATTRIBUTE;
 use crate::frame::api::{ApiProblem, segment};
 use crate::frame::visit::{Visit, go_to};
 
+const ATTRIBUTES: ListLayout = ListLayout {
+    name: "attributes",
+    searched: &["name", "label"],
+    orders: &["name_asc", "label_asc", "kind_asc", "user_asc"],
+    csv: &["name", "label", "kind", "user", "required"],
+    ..ListLayout::PLAIN
+};
+
 pub(crate) async fn list(visit: Visit) -> Shown {
     let entry = visit.read_tenant().await?;
-    let declared = entry.tenant.settings.attributes.iter();
-    let attributes = Vec::from_iter(declared.map(|(name, attribute)| {
+    let rows = entry.tenant.settings.attributes.iter().map(|(name, attribute)| {
         json!({
             "name": name,
             "label": attribute.label,
@@ -22,8 +30,8 @@ pub(crate) async fn list(visit: Visit) -> Shown {
             "user": attribute.user,
             "required": attribute.required,
         })
-    }));
-    visit.show("attributes", json!({"attributes": attributes}))
+    });
+    visit.show_list("attributes", &ATTRIBUTES, rows, json!({}))
 }
 
 /// Changes a declaration. Without a name in the path, the form asks for one and adds the declaration.

@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 
-use hellojohn_api::operations::access_lists::AllowedApplication;
 use hellojohn_api::operations::api_keys::{ApiKeyBody, ListUserApiKeys};
 use hellojohn_api::operations::audit::AuditListQuery;
 use hellojohn_api::operations::consents::{ConsentBody, ListUserConsents, UserConsentFilter};
@@ -15,7 +14,7 @@ use hellojohn_api::operations::users::{
     AccountLink, EditUser, GetUserMfa, ListUserLinks, ListUserPasskeys, ListUserSessions, SessionBody,
     UserPasskey, UserPatch,
 };
-use hellojohn_api::page::{CountedPage, MAX_LIMIT};
+use hellojohn_api::page::MAX_LIMIT;
 use hellojohn_api::{FieldError, PageOf};
 use hellojohn_control::documents::Patch;
 use hellojohn_control::{TenantEntry, Timestamp};
@@ -24,6 +23,7 @@ use hellojohn_domain::roles::role::Role;
 use hellojohn_http::pages::frame::attribute_fields::{
     AttributeForm, AttributeOffer, SHOWN, read_attribute_patch,
 };
+use hellojohn_http::pages::table::ListTable;
 use hellojohn_service::sessions::offers_api_keys;
 use hellojohn_service::{AdminTask, Error};
 use hellojohn_texts::{device, text};
@@ -76,7 +76,7 @@ struct UserView<'a> {
     check: &'a str,
     access: Option<UserAccess>,
     allowed: Vec<String>,
-    applications: Option<CountedPage<AllowedApplication>>,
+    applications: Option<ListTable>,
     known: OfferedNames,
     is_admin_tenant: bool,
     /// Whether the tenant has logins with a password.

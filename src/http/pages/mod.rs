@@ -14,6 +14,7 @@ mod registration;
 mod saml;
 mod saml_portal;
 mod setup;
+pub mod table;
 
 use axum::http::{HeaderMap, header};
 pub(crate) use frame::busy_retry::keep_page_for_retry;

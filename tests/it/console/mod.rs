@@ -20,6 +20,7 @@ mod organizations;
 mod overview;
 mod own_pages;
 mod search;
+mod tables;
 mod tenant_database;
 mod tenant_list;
 mod tenant_texts;

@@ -12,7 +12,7 @@ use hellojohn_connectors::mail::TemplateTexts;
 use hellojohn_domain::values::color::Color;
 use hellojohn_service::oauth::PageTenant;
 use hellojohn_service::{Error, Payload, Result};
-use hellojohn_texts::{Language, duration, fill, text};
+use hellojohn_texts::{Language, duration, fill, group_digits, text};
 use minijinja::{AutoEscape, Environment, UndefinedBehavior, Value, context};
 use sha2::{Digest as _, Sha256};
 use url::{Host, Url};
@@ -20,11 +20,16 @@ use url::{Host, Url};
 use super::language::RequestLanguage as _;
 
 const STYLE: &str = include_str!("../templates/style.css");
+/// The further style of pages with a value `table` or `asked`.
+const TABLE_STYLE: &str = include_str!("../templates/table.css");
 /// The script of pages with forms.
 const SCRIPT: &str = include_str!("../templates/page.js");
 /// The same for pages with a value `passkey`.
 const PASSKEY_SCRIPT: &str =
     concat!(include_str!("../templates/page.js"), include_str!("../templates/passkey.js"));
+/// The same for pages with a value `table`.
+const TABLE_SCRIPT: &str =
+    concat!(include_str!("../templates/page.js"), "{", include_str!("../templates/table.js"), "}");
 /// The script of a page with the value `retries`.
 const RETRY_SCRIPT: &str = include_str!("../templates/retry.js");
 /// The script of the page that posts an answer to a client.
@@ -90,6 +95,7 @@ const TEMPLATES: &[(&str, &str)] = templates![
     "register.html",
     "reset.html",
     "setup.html",
+    "table.html",
     "terms.html",
     "totp_secret.html",
     "verify_email.html",
@@ -99,6 +105,7 @@ static ENVIRONMENT: LazyLock<Environment<'static>> = LazyLock::new(|| {
     let mut environment = Environment::new();
     environment.set_undefined_behavior(UndefinedBehavior::SemiStrict);
     environment.set_auto_escape_callback(|_| AutoEscape::Html);
+    environment.add_filter("grouped", group_digits);
     for (name, source) in TEMPLATES {
         if let Err(error) = environment.add_template(name, source) {
             tracing::error!(%error, name, "cannot render the template of a page");
@@ -151,16 +158,23 @@ impl<'a> HtmlPage<'a> {
     pub(crate) fn show(&self, template: &str, values: Value) -> Result<Response> {
         let branding = self.hosted.and_then(PageTenant::branding);
         let color = branding.and_then(|branding| Color::parse(branding.primary_color.as_deref()?));
-        let brand = color.map(brand_style);
+        let has = |name: &str| values.get_attr(name).is_ok_and(|value| value.is_true());
+        let mut brand = color.map(brand_style);
+        // It joins the tenant's colour, so that the pages of a login stay small.
+        if has("table") || has("asked") {
+            brand.get_or_insert_default().push_str(TABLE_STYLE);
+        }
         let own_logo = branding.and_then(|branding| branding.logo_url.as_deref()).and_then(logo);
         let icon = branding.and_then(|branding| branding.icon_url.as_deref()).and_then(logo);
         let client = self.hosted.and_then(PageTenant::client);
         let client_logo = client.and_then(|client| client.logo_uri.as_deref()).and_then(logo);
         let script = if self.posts_to.is_some() {
             Some(POST_AT_ONCE)
-        } else if values.get_attr("passkey").is_ok_and(|options| options.is_true()) {
+        } else if has("passkey") {
             Some(PASSKEY_SCRIPT)
-        } else if values.get_attr("retries").is_ok_and(|retries| retries.is_true()) {
+        } else if has("table") {
+            Some(TABLE_SCRIPT)
+        } else if has("retries") {
             Some(RETRY_SCRIPT)
         } else {
             (template != MESSAGE).then_some(SCRIPT)
@@ -304,7 +318,11 @@ fn wait_of(error: &Error) -> Option<Duration> {
 
 #[cfg(test)]
 mod tests {
+    use hellojohn_texts::TenantTexts;
+    use minijinja::value::Serde;
+
     use super::*;
+    use crate::pages::table::{ListLayout, ListTable};
 
     #[test]
     fn every_template_is_there() {
@@ -321,6 +339,29 @@ mod tests {
                 assert!(Language::ENGLISH.texts().contains_key(text), "{name}: t.{text}");
             }
         }
+    }
+
+    #[test]
+    fn a_hosted_page_draws_a_table_and_its_question() {
+        const SOURCE: &str = r#"{% from "table.html" import draw, question %}
+            {% call(row, column) draw(table, "Members", [["name", "Name"]], {}, actions="x") %}{{ row[column] }}{% endcall %}
+            {% call question(asked, "Remove") %}{% endcall %}"#;
+        let mut table = ListTable::new(&ListLayout::PLAIN, "members", "").with_form([("row.7", "1")]);
+        table.set_all((0..340).map(|id| serde_json::json!({"id": id.to_string(), "name": "<Ann>"})));
+        let values = context! {
+            t => Value::from_object(TemplateTexts(Language::ENGLISH, TenantTexts::default())),
+            csrf_token => "token",
+            table => Serde(&table),
+            asked => Serde(table.question(&["<Ann>".to_owned()], 340)),
+        };
+        let html = ENVIRONMENT.render_str(SOURCE, values).unwrap();
+        for part in
+            ["Select all 340 matching", r#"name="row.7" value="1" checked"#, "and 339 more", "Next page"]
+        {
+            assert!(html.contains(part), "{part}: {html}");
+        }
+        assert_eq!(html.matches(r#"name="csrf_token" value="token""#).count(), 2);
+        assert!(!html.contains("<Ann>"));
     }
 
     #[test]

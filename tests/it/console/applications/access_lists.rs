@@ -53,7 +53,7 @@ async fn lists_name_who_gets_in_through_which_group_and_when() {
     assert_eq!(csv.lines().count(), 737);
     assert!(csv.contains(r#""2@x.example","'=1+1","engineering","""#), "{csv}");
     for below in ["", "/applications"] {
-        root.visit(&format!("/tenants/acme/people/{ann}{below}")).await.says(200, "this user may open: 2");
+        root.visit(&format!("/tenants/acme/people/{ann}{below}")).await.says(200, "Total: 2<");
     }
     let csv = root.visit(&format!("/tenants/acme/people/{ann}/applications?format=csv")).await.text();
     assert_eq!(csv.lines().count(), 3);

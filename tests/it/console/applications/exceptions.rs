@@ -33,9 +33,9 @@ async fn all_exceptions_of_a_tenant_are_listed_with_advice() {
     {
         list.says(200, words);
     }
-    list.says(200, "class=\"table exceptions\"");
     assert!(!list.text().contains("Further URIs after a logout") && !list.text().contains("Remove all"));
-    root.visit(&format!("{LIST}?cursor=server")).await.says(200, "No exceptions");
+    root.visit(&format!("{LIST}?q=shop.example")).await.says(200, "Total: 1<");
+    root.visit("/tenants/local/exceptions").await.says(200, "No exceptions");
     root.visit(TAB).await.says(200, "No URI is recorded yet");
     world.end().await;
 }

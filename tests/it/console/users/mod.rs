@@ -128,7 +128,7 @@ async fn history_audit_and_changes_speak_in_sentences() {
     world.put_client("acme", "shop", json!({})).await;
     root.visit("/changes?tenant_id=acme&target=shop").await.says(200, "connected the application");
     root.language = "es";
-    let change = format!("/changes/{}", changes.after("<li><a href=\"/changes/"));
+    let change = format!("/changes/{}", changes.after("class=\"sentence\" href=\"/changes/"));
     root.visit(&change).await.says(200, "guardó la aplicación");
     assert_eq!(
         root.fill_in(&change, &[]).await.text().matches("revirtió un cambio de la aplicación").count(),

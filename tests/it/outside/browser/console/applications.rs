@@ -55,7 +55,7 @@ pub(super) async fn revert_a_change(walk: &mut ConsoleWalk<'_>, url: &str) {
     walk.click("Changes").await;
     walk.reload_until("Redirect URIs").await;
     walk.judge("Changes").await;
-    walk.click("Redirect URIs").await;
+    walk.click("saved the application").await;
     walk.see(ROOT).await;
     walk.judge("Change").await;
     walk.click("Revert").await;

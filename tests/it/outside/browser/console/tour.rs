@@ -15,6 +15,7 @@ pub(super) async fn judge_other_pages(walk: &mut ConsoleWalk<'_>) {
     judge_page(walk, "/connect/saml", "SAML application").await;
     judge_page(walk, "/connect/workload", "Pod or pipeline").await;
     judge_page(walk, "/applications/grafana/activity", "Grafana").await;
+    judge_page(walk, "/applications", "Applications").await;
     judge_page(walk, "/scopes", "Scopes").await;
     judge_page(walk, "/scopes/email", "email").await;
     judge_page(walk, "/keys", "Keys").await;
@@ -39,6 +40,12 @@ pub(super) async fn judge_other_pages(walk: &mut ConsoleWalk<'_>) {
     walk.see("has accepted a mail").await;
     walk.judge("Send me a test mail").await;
 
+    walk.open("/tenants").await;
+    walk.judge("Tenants").await;
+    let fits_twelve_rows = "const row = document.querySelector('tbody tr').getBoundingClientRect();
+        return row.top + scrollY + 12 * row.height <= 800";
+    assert_eq!(walk.browser.run(fits_twelve_rows).await, true);
+
     judge_page(walk, "/apis/_new", "New API").await;
 
     judge_page(walk, "/webhooks", "Webhooks").await;
@@ -50,6 +57,35 @@ pub(super) async fn judge_other_pages(walk: &mut ConsoleWalk<'_>) {
     walk.see("Copy the secret now").await;
     walk.judge("crm").await;
     judge_page(walk, "/webhooks/crm", "crm").await;
+    select_rows_by_keyboard(walk).await;
+}
+
+/// On the page of a webhook.
+async fn select_rows_by_keyboard(walk: &mut ConsoleWalk<'_>) {
+    const DOWN: &str = "\u{E015}";
+    const TAB: &str = "\u{E004}";
+    const ESCAPE: &str = "\u{E00C}";
+    const SHIFT_CLICK: &str = "document.querySelectorAll('tbody .pick input')[2]
+        .dispatchEvent(new MouseEvent('click', {shiftKey: true}))";
+    for _ in 0..3 {
+        walk.click("Send a test event").await;
+    }
+    walk.judge("crm").await;
+    walk.toggle("Select webhook.test").await;
+    walk.see("1 selected").await;
+    walk.browser.press(ESCAPE).await;
+    assert!(!walk.browser.text().await.contains("1 selected"));
+    walk.browser.run("document.querySelector('tbody .pick input').focus()").await;
+    walk.browser.press(" ").await;
+    walk.browser.run(SHIFT_CLICK).await;
+    walk.see("3 selected").await;
+    walk.browser.press(&format!("{DOWN} ")).await;
+    walk.see("2 selected").await;
+    // The row has one more control, and the rows below it are no tab stops.
+    walk.browser.press(&TAB.repeat(2)).await;
+    assert_eq!(walk.browser.run("return document.activeElement.closest('.table-bar') !== null").await, true);
+    walk.click("Send again").await;
+    walk.see("queued again").await;
 }
 
 /// Each node refuses a request, and whichever node serves the search finds it.

@@ -1,0 +1,85 @@
+// The one table: the arrow keys, ranges with Shift, the count of the selection, and the whole text of what is cut.
+const CONTROLS = "a[href], button, input:not([type=hidden]), select, summary";
+
+/** @param {Element} row */
+const controlsOf = (row) => [...row.querySelectorAll(CONTROLS)].filter((control) => control instanceof HTMLElement);
+
+/**
+ * Keeps the boxes, "all matching" and the count in step. Returns a function that selects or clears a range of rows.
+ * @param {Element} list
+ * @param {HTMLInputElement[]} boxes
+ */
+function watchSelection(list, boxes) {
+  const [page, all] = ["[data-select-page]", "[data-total]"].map((selector) => {
+    const box = list.querySelector(selector);
+    return box instanceof HTMLInputElement ? box : null;
+  });
+  const count = list.querySelector(".table-bar [data-text]");
+  const show = () => {
+    const checked = boxes.filter((box) => box.checked).length;
+    if (all && checked < boxes.length) all.checked = false;
+    if (page) {
+      page.checked = checked === boxes.length;
+      page.indeterminate = checked > 0 && !page.checked;
+    }
+    const number = all?.checked ? all.dataset.total : checked;
+    if (count) count.textContent = (count.getAttribute("data-text") ?? "").replace("{count}", String(number));
+  };
+  /** @type {(from: number, to: number, checked: boolean) => void} */
+  const select = (from, to, checked) => {
+    for (const box of boxes.slice(Math.min(from, to), Math.max(from, to) + 1)) box.checked = checked;
+    show();
+  };
+  let last = -1;
+  boxes.forEach((box, at) => {
+    box.addEventListener("click", ({ shiftKey }) => {
+      select(shiftKey && last >= 0 ? last : at, at, box.checked);
+      last = at;
+    });
+  });
+  page?.addEventListener("change", () => select(0, boxes.length, page.checked));
+  all?.addEventListener("change", () => select(0, boxes.length, true));
+  // The back button restores the boxes after this script has run.
+  addEventListener("pageshow", () => setTimeout(() => (all?.checked ? select(0, boxes.length, true) : show())));
+  for (const part of [page?.closest("label"), list.querySelector(".table-keys")]) part?.removeAttribute("hidden");
+  return select;
+}
+
+/**
+ * Leaves only one row in the order of the Tab key, so that the bar of actions comes next.
+ * @param {Element[]} rows
+ * @param {Element | undefined} current
+ */
+function keepTabStops(rows, current) {
+  for (const row of rows) {
+    for (const control of controlsOf(row)) control.tabIndex = row === current ? 0 : -1;
+  }
+}
+
+for (const list of document.querySelectorAll(".table-list")) {
+  const rows = [...list.querySelectorAll("tbody tr")];
+  const boxes = rows.map((row) => row.querySelector(".pick input")).filter((box) => box instanceof HTMLInputElement);
+  const select = boxes.length > 0 ? watchSelection(list, boxes) : null;
+  if (select) keepTabStops(rows, rows[0]);
+  rows.forEach((row, at) => {
+    if (select) row.addEventListener("focusin", () => keepTabStops(rows, row));
+    row.addEventListener("keydown", (event) => {
+      if (!(event instanceof KeyboardEvent) || event.altKey || event.ctrlKey || event.metaKey) return;
+      const from = event.target;
+      // Fields have their own use for these keys.
+      if (!(from instanceof HTMLElement) || from.matches("select, textarea, input:not([type=checkbox])")) return;
+      if (event.key === "Escape") select?.(0, rows.length, false);
+      const to = { ArrowUp: at - 1, ArrowDown: at + 1, Home: 0, End: rows.length - 1 }[event.key];
+      if (to === undefined || !rows[to]) return;
+      const controls = controlsOf(rows[to]);
+      const next = controls[controlsOf(row).indexOf(from)];
+      (next?.checkVisibility() ? next : controls[0])?.focus();
+      if (event.shiftKey) select?.(at, to, true);
+      event.preventDefault();
+    });
+  });
+  list.addEventListener("pointerover", ({ target }) => {
+    if (!(target instanceof HTMLElement) || !target.matches("td *") || target.title) return;
+    if (target.scrollWidth > target.clientWidth) target.title = target.textContent ?? "";
+  });
+}

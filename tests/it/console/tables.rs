@@ -1,0 +1,113 @@
+//! The one table, at the console's lists.
+
+use serde_json::json;
+
+use super::ROOT;
+use crate::harness::stand_ins::sms_gateway::FakeSmsGateway as FakeReceiver;
+use crate::roles::tenant_roles::AUDITOR;
+use crate::world::World;
+use crate::world::page_browser::VisitedPage;
+
+const APPLICATIONS: &str = "/tenants/acme/applications";
+
+/// The markup of each row.
+fn rows_of(page: &VisitedPage) -> Vec<String> {
+    let text = page.text();
+    let body = text.split_once("<tbody>").and_then(|(_, rest)| rest.split("</tbody>").next());
+    body.unwrap_or_default().split("<tr>").skip(1).map(str::to_owned).collect()
+}
+
+#[tokio::test]
+async fn a_list_is_searched_sorted_paged_and_downloaded() {
+    let world = World::with_console().await;
+    let mut attributes = json!({"other": {"label": "=1+1"}});
+    for number in 0..52 {
+        attributes[format!("desk{number:02}")] = json!({"label": format!("Área de Müller {number:02}")});
+    }
+    world.set(json!({"attributes": attributes})).await;
+    let (mut root, _) = world.in_console("local", ROOT).await;
+    let first = root.visit("/tenants/acme/attributes?q=muller+area&sort=label_desc").await;
+    first.says(200, "Total: 52<");
+    first.says(200, "aria-sort=\"descending\"");
+    let rows = rows_of(&first);
+    assert!(rows.len() == 50 && rows[0].contains(">desk51<"), "{rows:?}");
+
+    let second = root.visit(&first.link("Next page")).await;
+    let rest = rows_of(&second);
+    assert!(rest.len() == 2 && rest[1].contains(">desk00<"), "{rest:?}");
+    assert_eq!(rows_of(&root.visit(&second.link("Previous page")).await), rows);
+
+    let file = root.visit(&second.link("Download CSV")).await;
+    assert_eq!(file.answer.header("content-disposition"), Some("attachment; filename=\"attributes.csv\""));
+    assert!(file.text().starts_with("\u{feff}\"name\",\"label\","));
+    assert_eq!(file.text().lines().count(), 53);
+    root.visit("/tenants/acme/attributes?format=csv").await.says(200, "\"other\",\"'=1+1\"");
+
+    let nothing = root.visit("/tenants/acme/attributes?q=nothing").await;
+    nothing.says(200, "Nothing matches");
+    root.visit(&nothing.link("Clear the filters")).await.says(200, "Total: 53<");
+    world.end().await;
+}
+
+#[tokio::test]
+async fn the_list_of_applications_says_which_require_an_organization() {
+    let world = World::with_console().await;
+    world.set(json!({"organizations": {}})).await;
+    world.put_client("acme", "portal", json!({"organizations": "required"})).await;
+    let billing = json!({"organizations": "required", "access": {"allow": ["finance"]}});
+    world.put_client("acme", "billing", billing).await;
+    let (mut root, _) = world.in_console("local", ROOT).await;
+    let portal = root.visit(&format!("{APPLICATIONS}?q=portal")).await;
+    portal.says(200, "Members of an organization");
+    assert!(!portal.text().contains("Everybody with an account"));
+    root.visit(&format!("{APPLICATIONS}?q=finance")).await.says(200, "Requires an organization · finance");
+    root.visit(&format!("{APPLICATIONS}?kind=service")).await.says(200, "Nothing matches");
+    world.end().await;
+}
+
+#[tokio::test]
+async fn a_download_has_only_what_the_visitor_may_see() {
+    let world = World::with_console().await;
+    world.holder_of(AUDITOR).await;
+    for tenant in ["acme", "local"] {
+        world.put_client(tenant, "shop", json!({})).await;
+    }
+    let (mut auditor, _) = world.in_console("acme", "sys.tenant-auditor@example.com").await;
+    auditor.visit("/tenants").await.says(200, "Total: 1<");
+    for list in ["/tenants?format=csv", "/changes?tenant_id=acme&format=csv"] {
+        let file = auditor.visit(list).await;
+        file.says(200, "\"acme\"");
+        assert!(!file.text().contains("\"local\""), "{list}");
+    }
+    for list in ["/tenants/local/applications?format=csv", "/changes?tenant_id=local&format=csv"] {
+        assert_eq!(auditor.visit(list).await.answer.status, 403, "{list}");
+    }
+    world.end().await;
+}
+
+#[tokio::test]
+async fn selected_messages_are_sent_again_and_the_list_keeps_its_filter() {
+    const PAGE: &str = "/tenants/acme/webhooks/crm";
+    let (world, receiver) = (World::with_console().await, FakeReceiver::start().await);
+    let (mut root, _) = world.in_console("local", ROOT).await;
+    let webhook = [("name", "crm"), ("url", receiver.url.as_str()), ("events", "user.deleted")];
+    root.fill_in("/tenants/acme/webhooks/_new", &webhook).await.says(200, ">whsec_");
+    for _ in 0..2 {
+        root.fill_in(PAGE, &[("do", "test")]).await.says(200, "webhook.test");
+    }
+    let page = root.visit(PAGE).await;
+    assert_eq!(root.visit(&page.link("Download CSV")).await.text().lines().count(), 3);
+    let (action, row) = (("do", "resend_selected"), format!("row.{}", page.after("name=\"row.")));
+    root.send_to(PAGE, &page, &[action]).await.says(400, "select from 1 to 50 rows");
+    // The link of a stranger selects nothing.
+    assert_eq!(root.send_to(&format!("{PAGE}?all=1&{row}=1"), &page, &[action]).await.answer.status, 400);
+    let outdated = root.send_to(PAGE, &page, &[action, ("all", "1"), ("total", "3")]).await;
+    outdated.says(400, "the list has changed");
+    outdated.says(400, "data-total=\"2\" checked");
+    root.send_to(PAGE, &page, &[action, ("all", "1")]).await.says(200, "queued again");
+
+    let done = root.send_to(&format!("{PAGE}?only=failing"), &page, &[action, (row.as_str(), "1")]).await;
+    done.says(200, "queued again");
+    assert_eq!(done.url.query(), Some("only=failing&done=webhook_resend"));
+    world.end().await;
+}
