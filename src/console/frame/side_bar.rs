@@ -44,7 +44,7 @@ const GROUPS: &[(&str, &[SideSection])] = &[
     ("folded", &[("scopes", AdminTask::Read, &["/scopes"]), ("keys", AdminTask::Read, &["/keys"])]),
 ];
 
-/// The group that also gets Audit and Changes.
+/// The group that also gets Audit, whose URLs are not below the tenant.
 const ADMINISTRATION: &str = "administration";
 
 /// The sections that edit nothing of a tenant's configuration files.
@@ -89,21 +89,17 @@ struct SideLink {
 impl SideBar {
     pub(crate) fn of(visit: &VisitParts) -> Self {
         let (rights, path, mut bar) = (visit.rights(), visit.parts.uri.path(), Self::default());
-        let link = |name: &'static str, query: &str| {
-            let page = format!("/{name}");
-            SideLink {
-                name,
-                to: format!("{page}{query}"),
-                is_current: visit.slug.is_empty() && path.starts_with(&page),
-            }
+        let link = |name: &'static str| {
+            let to = format!("/{name}");
+            SideLink { name, is_current: visit.slug.is_empty() && path.starts_with(&to), to }
         };
         let Some(login) = visit.user.as_ref().and_then(|user| user.login.as_ref()) else {
-            return Self { installation_links: vec![link("cluster", "")], ..bar };
+            return Self { installation_links: vec![link("cluster")], ..bar };
         };
         let view = visit.app().control_plane.plane().view();
         if *rights == AdminRights::Installation {
-            bar.installation_links = vec![link("tenants", ""), link("cluster", "")];
-            bar.installation_links.extend(visit.sees_debug_mails().then(|| link("mail", "")));
+            bar.installation_links = vec![link("tenants"), link("cluster")];
+            bar.installation_links.extend(visit.sees_debug_mails().then(|| link("mail")));
             bar.tenants =
                 view.tenants_after(None).take(LISTED_TENANTS).map(|entry| TenantLabel::of(entry)).collect();
         }
@@ -132,8 +128,11 @@ impl SideBar {
                 links.push(SideLink { name, to: format!("{base}{}", pages[0]), is_current });
             }
             if group == ADMINISTRATION && rights.may(AdminTask::Read) {
-                let query = format!("?tenant_id={}", entry.tenant.slug);
-                links.extend([link("audit", &query), link("changes", &query)]);
+                links.push(SideLink {
+                    name: "audit",
+                    to: format!("/audit?tenant_id={}", entry.tenant.slug),
+                    is_current: path.starts_with("/audit") || path.starts_with("/changes"),
+                });
             }
             if !links.is_empty() {
                 bar.groups.push(SideGroup { name: group, links });

@@ -52,6 +52,7 @@ pub(super) async fn revert_a_change(walk: &mut ConsoleWalk<'_>, url: &str) {
     walk.see("Your changes are saved").await;
 
     walk.begin().await;
+    walk.click("Audit").await;
     walk.click("Changes").await;
     walk.reload_until("Redirect URIs").await;
     walk.judge("Changes").await;
@@ -60,7 +61,7 @@ pub(super) async fn revert_a_change(walk: &mut ConsoleWalk<'_>, url: &str) {
     walk.judge("Change").await;
     walk.click("Revert").await;
     walk.see("The change is reverted").await;
-    walk.took_at_most(3);
+    walk.took_at_most(4);
     walk.open("/tenants/acme/applications/grafana").await;
     assert_eq!(walk.read("#redirect_uris").await, format!("{url}/login/generic_oauth"));
 }
