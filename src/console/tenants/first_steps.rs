@@ -19,7 +19,7 @@ const USERS_READ: usize = 10;
 pub(super) struct FirstStep {
     /// The name of its texts and its icon.
     name: &'static str,
-    page: &'static str,
+    page: String,
     is_done: bool,
 }
 
@@ -43,10 +43,27 @@ pub(super) async fn find_first_steps(
     if visit.app().settings.smtp.host.is_some() {
         steps.retain(|(name, ..)| *name != "mail");
     }
-    if steps.iter().all(|(.., is_done)| *is_done) {
-        return Ok(Vec::new());
+    let mut steps: Vec<_> = steps
+        .into_iter()
+        .map(|(name, page, is_done)| FirstStep { name, page: visit.tenant_page(page), is_done })
+        .collect();
+    if let Some(first) = find_tenant_step(visit, entry) {
+        // Only administrators see this tenant's login page.
+        steps.retain(|step| step.name != "look");
+        steps.insert(0, first);
     }
-    Ok(steps.into_iter().map(|(name, page, is_done)| FirstStep { name, page, is_done }).collect())
+    Ok(if steps.iter().all(|step| step.is_done) { Vec::new() } else { steps })
+}
+
+/// In the administrators' tenant the first step is another tenant, which keeps users apart from the installation's rights.
+fn find_tenant_step(visit: &Visit, entry: &TenantEntry) -> Option<FirstStep> {
+    let of_administrators = &visit.app().settings.admin.tenants;
+    if !of_administrators.contains(&entry.tenant.slug) || visit.rights().check_installation().is_err() {
+        return None;
+    }
+    let view = visit.app().control_plane.plane().view();
+    let is_done = view.tenants_after(None).any(|other| !of_administrators.contains(&other.tenant.slug));
+    Some(FirstStep { name: "tenants", page: "/tenants?new=1".to_owned(), is_done })
 }
 
 async fn has_added_users(visit: &Visit) -> Result<bool, ApiProblem> {

@@ -58,6 +58,20 @@ async fn one_step_secures_the_tenant_of_the_administrators() {
 }
 
 #[tokio::test]
+async fn the_first_step_in_the_tenant_of_the_administrators_is_another_tenant() {
+    const STEP: &str = "<strong>Create a tenant</strong> <span>";
+    let world = World::with_console().await;
+    let (mut root, home) = world.in_console("local", ROOT).await;
+    home.says(200, &format!("{STEP}Done"));
+    assert!(!root.visit("/tenants/acme/overview").await.text().contains(STEP));
+    root.fill_in("/tenants/acme/do/delete_tenant", &[]).await;
+    let home = root.visit("/tenants/local/overview").await;
+    home.says(200, &format!("{STEP}It holds your users"));
+    home.says(200, "Create a tenant</a>");
+    world.end().await;
+}
+
+#[tokio::test]
 async fn the_checklist_counts_neither_the_seed_nor_a_test_user() {
     const OVERVIEW: &str = "/tenants/staff/overview";
     let world = World::with_console().await;
