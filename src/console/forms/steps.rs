@@ -34,7 +34,7 @@ use crate::Shown;
 use crate::applications::pages::AnsweredClient;
 use crate::frame::api::segment;
 use crate::frame::visit::{Visit, VisitParts, go_to};
-use crate::sources::companies::MAPS;
+use crate::sources::connections::ConnectionKind;
 
 /// Seconds for which the old secret of a client still works.
 const SECRET_OVERLAP: u32 = 24 * 60 * 60;
@@ -159,7 +159,7 @@ static STEPS: [ConsoleStep; 42] = [
         remove_entry(at, &field!(Tenant.settings.attributes[at.of]))
     }),
     destructive("delete_provider", Named, "/tenants/{slug}/logins", remove_connection),
-    destructive("delete_connection", Named, "/tenants/{slug}/companies", remove_connection),
+    destructive("delete_connection", Named, "/tenants/{slug}/logins", remove_connection),
     destructive("delete_webhook", Named, "/tenants/{slug}/webhooks", |at| {
         remove_entry(at, &field!(Tenant.settings.webhooks[at.of]))
     }),
@@ -208,10 +208,11 @@ fn remove_entry(at: &StepTarget<'_>, entry: &FieldPath) -> UntypedCall {
     PutTenant::call(at.slug).patch(entry.patch(Value::Null)).untyped
 }
 
-/// `of` is the name of a provider, or `PAGE/NAME` for an entry of one of the [`MAPS`].
+/// `of` is the name of a provider, or `PAGE/NAME` for a connection of another kind.
 fn remove_connection(at: &StepTarget<'_>) -> UntypedCall {
-    let entry = MAPS.iter().find_map(|map| at.of.strip_prefix(map.page)?.strip_prefix('/').map(map.entry));
-    remove_entry(at, &entry.unwrap_or_else(|| field!(Tenant.settings.social_providers[at.of])))
+    let named = |kind: &ConnectionKind| Some(kind.entry(at.of.strip_prefix(kind.page())?.strip_prefix('/')?));
+    let entry = ConnectionKind::ALL.iter().find_map(named);
+    remove_entry(at, &entry.unwrap_or_else(|| ConnectionKind::Provider.entry(at.of)))
 }
 
 /// The step that the request names, if the visitor may take steps.

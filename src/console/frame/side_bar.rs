@@ -20,11 +20,7 @@ const GROUPS: &[(&str, &[SideSection])] = &[
         &[
             ("users", AdminTask::FindUsers, &["/people", "/import", "/invite"]),
             ("groups", AdminTask::FindUsers, &["/groups"]),
-            (
-                "organizations",
-                AdminTask::Read,
-                &["/organizations", "/companies", "/directories", "/scim", "/setup_links"],
-            ),
+            ("organizations", AdminTask::Read, &["/organizations"]),
             ("attributes", AdminTask::Read, &["/attributes"]),
         ],
     ),
@@ -38,7 +34,10 @@ const GROUPS: &[(&str, &[SideSection])] = &[
     ),
     (
         "authentication",
-        &[("logins", AdminTask::Read, &["/logins", "/providers"]), ("look", AdminTask::Read, &["/look"])],
+        &[
+            ("logins", AdminTask::Read, &["/logins", "/providers", "/directories", "/scim", "/setup_links"]),
+            ("look", AdminTask::Read, &["/look"]),
+        ],
     ),
     (ADMINISTRATION, &[("settings", AdminTask::Read, &["", "/domain", "/database"])]),
     ("folded", &[("scopes", AdminTask::Read, &["/scopes"]), ("keys", AdminTask::Read, &["/keys"])]),
@@ -114,7 +113,7 @@ impl SideBar {
             below => below.is_some_and(|below| below.starts_with(page)),
         };
         let is_managed = entry.tenant.settings.managed_by_files && rights.may(AdminTask::Manage);
-        // Without organizations, that section has only the tenant's sources.
+        // While organizations are off, that section only offers to switch them on.
         let manages_organizations =
             entry.tenant.settings.organizations.is_some() && rights.may(AdminTask::ManageUsers);
         let is_offered = |(name, task, _): &&SideSection| {

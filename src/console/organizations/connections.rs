@@ -1,74 +1,47 @@
 //! The providers, directories, SCIM sources and setup links on an organization's page.
 
 use hellojohn_api::operations::organizations::OrganizationBody;
-use hellojohn_control::documents::{IndexedSource, SetupLink, SourceKey, SourceMap, TenantSettings};
-use hellojohn_control::{Timestamp, field};
+use hellojohn_control::documents::{IndexedSource, SetupLink, SourceKey, TenantSettings};
+use hellojohn_control::field;
 use serde::Serialize;
 use serde_json::json;
 
 use crate::forms::editor::Editor;
-use crate::frame::api::segment;
 use crate::frame::visit::{Visit, with_query};
-use crate::sources::company::{DIRECTORY_SUFFIX, MAX_NAME};
+use crate::sources::connections::{ConnectionKind, ConnectionLine, DIRECTORY_SUFFIX, parts_of};
 
 /// Most connections of one kind on the page.
 const MAX_LISTED: usize = 50;
+/// Leaves room for the suffix in a name of 32 characters.
+const MAX_NAME: usize = 32 - DIRECTORY_SUFFIX.len();
 /// The digits of the organization's id that make the name of a new connection unique.
 const ID_DIGITS: usize = 8;
 
+/// The value `connections` of the template `organization_connections`.
 #[derive(Default, Serialize)]
 pub(super) struct OrganizationConnections {
-    present: Vec<ConnectionLine>,
+    lines: Vec<ConnectionLine>,
     /// The kinds that the organization lacks, each with the form of a new one.
     offered: Vec<(&'static str, String)>,
 }
 
-#[derive(Serialize)]
-struct ConnectionLine {
-    kind: &'static str,
-    name: String,
-    page: String,
-    is_enabled: bool,
-}
-
 impl OrganizationConnections {
     pub(crate) fn of(visit: &Visit, settings: &TenantSettings, organization: &OrganizationBody) -> Self {
-        let (id, now) = (organization.id.to_string(), visit.app().clock.now());
-        let name = name_of_new_connections(settings, organization);
-        let directory = format!("{name}{DIRECTORY_SUFFIX}");
-        let is_live = |link: &SetupLink| {
-            link.expires_at
-                .as_ref()
-                .and_then(|time| time.parse::<Timestamp>().ok())
-                .is_some_and(|time| now < time)
-        };
+        let (id, link) = (organization.id.to_string(), name_of_new_connections(settings, organization));
         let mut all = Self::default();
-        for (kind, below, new, listed) in [
-            ("link", "setup_links", &name, listed(&settings.setup_links, &id, is_live)),
-            ("provider", "providers", &name, listed(&settings.social_providers, &id, |one| one.enabled)),
-            ("ldap", "directories", &directory, listed(&settings.directories, &id, |one| one.enabled)),
-            ("scim", "scim", &name, listed(&settings.scim_sources, &id, |one| one.enabled)),
-        ] {
-            let page_of = |name: &str| visit.tenant_page(&format!("/{below}/{}", segment(name)));
-            if listed.is_empty() {
-                let preset = if kind == "provider" { "saml" } else { "" };
-                all.offered.push((kind, with_query(&page_of(new), &[("new", preset), ("of", id.as_str())])));
+        for (kind, new) in [(ConnectionKind::Link, link.clone())].into_iter().chain(parts_of(&link)) {
+            let names = kind.names(settings, Some(SourceKey::organization(&id)), MAX_LISTED);
+            if names.is_empty() {
+                let preset = if kind == ConnectionKind::Provider { "saml" } else { "" };
+                let form = with_query(&kind.url(visit, &new), &[("new", preset), ("of", id.as_str())]);
+                all.offered.push((kind.name(), form));
             }
-            for (name, is_enabled) in listed {
-                all.present.push(ConnectionLine { kind, page: page_of(&name), name, is_enabled });
-            }
+            all.lines.extend(
+                names.into_iter().filter_map(|name| ConnectionLine::find(visit, settings, kind, name)),
+            );
         }
         all
     }
-}
-
-fn listed<T: IndexedSource>(
-    sources: &SourceMap<T>,
-    id: &str,
-    is_enabled: impl Fn(&T) -> bool,
-) -> Vec<(String, bool)> {
-    let own = sources.page(Some(SourceKey::Organization(Some(id.to_owned()))), "", MAX_LISTED);
-    own.into_iter().map(|name| (name.clone(), sources.get(name).is_some_and(&is_enabled))).collect()
 }
 
 /// The slug, unless it is too long or names a connection of somebody else. Users can choose slugs.

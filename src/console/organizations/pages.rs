@@ -25,14 +25,14 @@ use crate::forms::fields::ORGANIZATION_RULE;
 use crate::frame::api::{ApiProblem, ApiReply, segment};
 use crate::frame::list_total::list_total;
 use crate::frame::visit::{Visit, go_to};
-use crate::sources::company;
 use crate::users::groups::find_user;
 use crate::users::offered_names::OfferedNames;
 
-/// Lists the organizations, and creates one. While they are off, the page has the tenant's companies.
+/// Lists the organizations, and creates one. While they are off, the page offers to switch them on.
 pub(crate) async fn list(visit: Visit) -> Shown {
     if visit.tenant_entry().await?.tenant.settings.organizations.is_none() {
-        return Box::pin(company::list(visit)).await;
+        visit.rights().check_task(AdminTask::Read)?;
+        return visit.show("organizations_off", json!({}));
     }
     let mut problem = None;
     if visit.is_post() {

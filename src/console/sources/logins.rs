@@ -8,6 +8,7 @@ use hellojohn_texts::text;
 use serde::Serialize;
 use serde_json::json;
 
+use super::connections::{describe_own, free_name};
 use super::offers::{is_sent, posted_values};
 use super::provider_presets::{PRESETS, provider_label};
 use crate::Shown;
@@ -73,7 +74,9 @@ pub(crate) async fn edit(visit: Visit) -> Shown {
     let values = json!({
         "form": editor.view(&tenant, entry.tenant.revision, problem.as_ref()),
         "providers": provider_switches(&visit, &entry),
-        "tiles": PRESETS.iter().map(|preset| (preset, preset.free_name(settings))).collect::<Vec<_>>(),
+        // The name is needed before the form opens, because it is part of the redirect URI.
+        "tiles": PRESETS.iter().map(|preset| (preset, free_name(settings, preset.name))).collect::<Vec<_>>(),
+        "connections": describe_own(&visit, settings),
         "mfa": mfa,
         "users": users.map(|users| json!({"total": users.total, "with_mfa": users.with_mfa})),
         "has_sms": settings.sms.is_some(),

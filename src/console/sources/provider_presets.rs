@@ -1,6 +1,6 @@
 //! The identity providers that have a tile. The texts `providers_{name}_1` and `_3` are their first and last step.
 
-use hellojohn_control::documents::{SocialKind, SocialProvider, TenantSettings};
+use hellojohn_control::documents::{SocialKind, SocialProvider};
 use serde::Serialize;
 
 #[derive(Serialize)]
@@ -27,7 +27,7 @@ pub(super) static PRESETS: [ProviderPreset; 7] = [
     ProviderPreset { name: "oauth2", title: "OAuth 2", kind: SocialKind::Oauth2, issuer: "" },
 ];
 
-/// It has no tile, because a company's page adds it.
+/// Its tile stands with the connections that have no button.
 static SAML: ProviderPreset =
     ProviderPreset { name: "saml", title: "SAML", kind: SocialKind::Saml, issuer: "" };
 
@@ -42,16 +42,6 @@ impl ProviderPreset {
             .iter()
             .find(|preset| preset.kind == provider.kind && issuer.contains(preset.issuer))
             .unwrap_or(&SAML)
-    }
-
-    /// A name for one more such provider. It is needed before the form opens, because it is part of the redirect URI.
-    pub(super) fn free_name(&self, settings: &TenantSettings) -> String {
-        let (mut name, mut number) = (self.name.to_owned(), 1);
-        while settings.social_providers.contains_key(&name) || settings.directories.contains_key(&name) {
-            number += 1;
-            name = format!("{}-{number}", self.name);
-        }
-        name
     }
 }
 

@@ -8,7 +8,8 @@ use hellojohn_service::saml::saml_url;
 use hellojohn_service::{AdminTask, Code, Error};
 use serde_json::{Value, json};
 
-use super::company::CompanyView;
+use super::connection_status::read_status;
+use super::connections::{ConnectionKind, proposed_domains};
 use super::logins::WhoRegisters;
 use super::offers::{MAX_OFFERS, applications_of_provider, save_with_offers};
 use super::provider_presets::{ProviderPreset, provider_label};
@@ -24,6 +25,18 @@ const ENDPOINTS: &[&str] = &["authorizationEndpoint", "tokenEndpoint", "userinfo
 const GROUP_FIELDS: &[&str] = &["groupsClaim", "groupRoles"];
 const OTHER_OAUTH_FIELDS: &[&str] =
     &["kind", "clientSecret", "issuer", "scopes", "organizations", "requireNonce", "pkce", "subjectMember"];
+const PROTOCOL_FIELDS: &[&str] = &["kind", "issuer", "scopes", "requireNonce", "pkce", "subjectMember"];
+const ADMISSION_FIELDS: &[&str] = &[
+    "hostedDomains",
+    "trustedEmailDomains",
+    "organizations",
+    "linkByEmail",
+    "syncProfile",
+    "ssoOnly",
+    "mfa",
+    "button",
+    "allowedClients",
+];
 
 /// Leads to the form of a provider with a name of the visitor's choice, or else to the list.
 pub(crate) async fn open(visit: Visit) -> Shown {
@@ -59,12 +72,14 @@ pub(crate) async fn edit(visit: Visit) -> Shown {
     }
     let form = editor.view_in_tenant(problem.as_ref()).await?;
     let (settings, is_saml) = (&entry.tenant.settings, preset.kind == SocialKind::Saml);
+    let status = Box::pin(read_status(&visit, settings, ConnectionKind::Provider)).await;
     let (stored, public_url) = (settings.social_providers.get(name), &visit.public_url());
     // Without a button it is reached at every application that accepts passwords.
     let has_button = stored.map_or(!is_saml, SocialProvider::has_button);
     let values = json!({
         "form": form,
         "preset": preset,
+        "status": status,
         "label": stored.map_or(preset.title, |stored| provider_label(name, stored)),
         "exists": stored.is_some(),
         "is_enabled": stored.is_some_and(|stored| stored.enabled),
@@ -103,7 +118,7 @@ fn editor_of<'a>(visit: &'a Visit, entry: &TenantEntry, preset: &ProviderPreset)
     }
     match preset.kind {
         SocialKind::Saml => {
-            let domains = json!(CompanyView::named(visit, settings, &visit.id).domains);
+            let domains = proposed_domains(visit, settings, &visit.id);
             editor
                 .fixed(&field!(SocialProvider.kind), json!(preset.kind))
                 .preset(&field!(SocialProvider.button), json!(false))
@@ -126,8 +141,9 @@ fn saml_sections(editor: Editor<'_>) -> Editor<'_> {
             &["trustedEmailDomains", "ssoOnly", "mfa", "saml.groupRoles", "attributes"],
         )
         .section("providers_login_page", &["button", "displayName"])
-        .fold("app_saml_more", &["saml"])
-        .rest()
+        .fold("providers_admission", ADMISSION_FIELDS)
+        .fold("app_saml_more", &["saml", "clientId"])
+        .fold("connection_owner", &["organization"])
 }
 
 fn oauth_sections(editor: Editor<'_>, kind: SocialKind) -> Editor<'_> {
@@ -144,7 +160,10 @@ fn oauth_sections(editor: Editor<'_>, kind: SocialKind) -> Editor<'_> {
             &[of_kind, &["clientId", "clientSecret", "displayName", "enabled"][..]].concat(),
         )
         .section("providers_users", of_users)
-        .rest()
+        .fold("providers_admission", ADMISSION_FIELDS)
+        .fold("providers_mapping", &[GROUP_FIELDS, &["attributes"][..]].concat())
+        .fold("providers_protocol", &[PROTOCOL_FIELDS, ENDPOINTS, APPLE_FIELDS].concat())
+        .fold("connection_owner", &["organization"])
         .only_if(APPLE_FIELDS, "kind", &["apple"])
         .only_if(&[ENDPOINTS, GROUP_FIELDS].concat(), "kind", &["oidc", "oauth2"])
         .only_if(&["issuer"], "kind", &["oidc", "github"])

@@ -1,4 +1,4 @@
-//! Login methods, providers, companies, and the tabs of an application.
+//! Login methods, providers, connections, and the tabs of an application.
 
 use std::time::Duration;
 
@@ -8,7 +8,7 @@ use super::{ROOT, with_console};
 use crate::harness::stand_ins::identity_provider::{CLIENT, FakeProvider, SECRET};
 use crate::harness::stand_ins::smtp::SmtpSink;
 use crate::harness::sweeps::make_due;
-use crate::roles::tenant_roles::AUDITOR;
+use crate::roles::tenant_roles::{ADMIN, AUDITOR};
 use crate::sources::scim::Source;
 use crate::world::page_browser::VisitedPage;
 use crate::world::{World, call};
@@ -123,21 +123,18 @@ async fn a_form_that_runs_out_of_time_ends_at_a_page() {
 }
 
 #[tokio::test]
-async fn a_company_gets_its_link_by_mail_and_its_page_shows_what_scim_sent() {
-    const COMPANY: &str = "/tenants/acme/companies/globex";
+async fn a_setup_link_is_mailed_and_the_pages_show_what_scim_sent() {
     const LINK: &str = "/tenants/acme/setup_links/globex";
     let (world, sink) = (World::with_console().await, SmtpSink::start().await);
     let smtp =
         json!({"host": "127.0.0.1", "port": sink.addr.port(), "tls": "none", "from": "id@acme.example"});
     world.put_tenant("acme", json!({"settings": {"smtp": smtp, "budgets": {"mailsPerRecipient": 1}}})).await;
     let (mut root, _) = world.in_console("local", ROOT).await;
-    let form = root.fill_in("/tenants/acme/companies?new=1", &[("name", "Globex"), ("kind", "link")]).await;
-    assert_eq!(form.url.path(), LINK);
-    let fields = [("domains", "globex.example"), ("mail_to", "it@globex.example")];
-    root.send_to(LINK, &form, &fields).await.says(200, "mailed to it@globex.example");
+    let fields = [("name", "Globex"), ("domains", "globex.example"), ("mail_to", "it@globex.example")];
+    root.fill_in("/tenants/acme/setup_links/_new", &fields).await.says(200, "mailed to it@globex.example");
     let mailed = sink.mails()[0].link();
     assert_eq!(world.visitor().open(&mailed).await.answer.status, 200);
-    root.visit(COMPANY).await.says(200, "Waiting for the company");
+    root.visit(LINK).await.says(200, "Waiting for the setup");
 
     let over_budget = root.fill_in(LINK, &fields).await;
     over_budget.says(200, "The mail was not sent");
@@ -148,17 +145,65 @@ async fn a_company_gets_its_link_by_mail_and_its_page_shows_what_scim_sent() {
     assert_eq!(world.visitor().open(&mailed).await.answer.status, 400);
 
     let source = Source::new(&world, "acme", "globex").await;
-    root.visit(COMPANY).await.says(200, "The setup link does not open");
+    root.visit(LINK).await.says(200, "The setup link does not open");
     let ada = source.create("Users", json!({"userName": "ada@globex.example"})).await;
     source.create("Groups", json!({"displayName": "Finance", "members": [{"value": ada}]})).await;
-    let page = root.visit(COMPANY).await;
+    let page = root.visit("/tenants/acme/scim/globex").await;
     page.says(200, "ada@globex.example");
     page.says(200, "Finance");
-    assert_eq!(page.text().matches(r#"class="is-done""#).count(), 3);
+    assert_eq!(root.visit(LINK).await.text().matches(r#"class="is-done""#).count(), 3);
     assert_eq!(stored(&world, "/sources/globex").await["items"][0]["recent_groups"][0]["members"], 1);
     root.fill_in("/tenants/acme/do/delete_connection?of=scim%2Fglobex", &[])
         .await
-        .says(200, "Waiting for the company");
+        .says(200, "Waiting for the setup");
+    world.end().await;
+}
+
+#[tokio::test]
+async fn a_directory_is_added_under_login_methods_and_its_form_names_the_settings_of_its_network() {
+    const NEW: &str = "/tenants/acme/directories/_new";
+    const BUDGET: &str = "must also grant that network";
+    let world = World::with_console().await;
+    let (mut root, _) = world.in_console("local", ROOT).await;
+    root.visit("/tenants/acme/logins").await.says(200, "Add an LDAP directory");
+    let form = root.visit(NEW).await;
+    form.says(200, "The nodes reach no LDAP server yet");
+    form.says(200, "SERVER_DIRECTORY_NETWORKS");
+    assert!(!form.text().contains(BUDGET));
+    let fields = [("server", "ldaps://dc.corp.example"), ("baseDn", "dc=corp"), ("domains", "corp.example")];
+    assert_eq!(root.send_to(NEW, &form, &fields).await.url.path(), "/tenants/acme/directories/ldap");
+    root.visit("/tenants/acme/logins").await.says(200, "LDAP directory · corp.example");
+
+    root.visit(NEW).await.says(200, r#"value="ldap-2""#);
+    for name in ["ldap", ""] {
+        let other = [("name", name), ("server", "ldaps://other.example"), ("baseDn", "dc=other")];
+        root.fill_in(NEW, &other).await.says(422, "<strong>Name</strong>");
+    }
+    assert_eq!(stored(&world, "").await["settings"]["directories"]["ldap"]["server"], fields[0].1);
+
+    world.holder_of(ADMIN).await;
+    let (mut own, _) = world.in_console("acme", "sys.tenant-admin@example.com").await;
+    own.visit(NEW).await.says(200, BUDGET);
+    world.end().await;
+}
+
+#[tokio::test]
+async fn the_urls_of_companies_lead_to_their_connections() {
+    let world = World::with_console().await;
+    let directory = json!({"server": "ldaps://dc.example", "baseDn": "dc=example", "bareNames": false});
+    world.set(json!({"directories": {"globex-ldap": directory, "initech-ldap": directory}})).await;
+    Source::new(&world, "acme", "globex").await;
+    let (mut root, _) = world.in_console("local", ROOT).await;
+    for (old, new, words) in [
+        ("", "/logins/connections", "initech-ldap"),
+        ("?new=1", "/logins", "Add a SCIM source"),
+        ("/initech", "/directories/initech-ldap", "Server URL"),
+        ("/globex", "/logins/connections", "SCIM source"),
+    ] {
+        let page = root.visit(&format!("/tenants/acme/companies{old}")).await;
+        page.says(200, words);
+        assert_eq!(page.url.path(), format!("/tenants/acme{new}"));
+    }
     world.end().await;
 }
 

@@ -1,6 +1,8 @@
 //! Forms of the console that change tenants, clients, scopes and providers.
 
-use hellojohn_control::documents::{Client, MemberSchemas, SchemaSide, Schemas, SocialProvider, Tenant};
+use hellojohn_control::documents::{
+    Client, Directory, MemberSchemas, SchemaSide, Schemas, ScimSource, SocialProvider, Tenant,
+};
 use serde_json::{Value, json};
 
 use super::{ROOT, VisitedPage};
@@ -394,9 +396,19 @@ async fn directories_scim_sources_and_setup_links_are_made_and_their_tokens_show
         made.says(200, shown);
         assert!(!root.visit(page).await.text().contains("shown only this once"));
     }
-    let list = root.visit("/tenants/acme/companies").await;
+    let list = root.visit("/tenants/acme/logins").await;
     for kind in ["LDAP directory", "SCIM source", "Setup link"] {
-        list.says(200, kind);
+        list.says(200, &format!("<span>{kind}"));
+    }
+    // No section takes the fields that the others leave out.
+    for (members, page) in [
+        (members(Directory::describe), "/tenants/acme/directories/corp"),
+        (members(ScimSource::describe), "/tenants/acme/scim/entra"),
+    ] {
+        let form = root.visit(page).await;
+        for (path, _) in members {
+            form.says(200, &format!(" name=\"was.{path}\""));
+        }
     }
     world.end().await;
 }

@@ -15,9 +15,9 @@ async fn an_organization_gets_members_a_rule_and_a_setup_link_in_the_console() {
     let (mut root, _) = world.in_console("local", ROOT).await;
     let ann = world.session("acme", "ann@example.com").await.claims().sub;
     root.fill_in("/tenants/acme/scim/globex", &[("domains", "old.example")]).await;
-    root.visit(LIST).await.says(200, "old.example");
+    root.visit(LIST).await.says(200, "Organizations are off");
     root.fill_in("/tenants/acme/do/enable_organizations", &[]).await.says(200, "No organizations yet");
-    root.visit("/tenants/acme/companies").await.says(200, "old.example");
+    root.visit("/tenants/acme/logins").await.says(200, "old.example");
     root.fill_in(&format!("{LIST}?new=1"), &[("name", "Globex")]).await.says(200, "org_");
 
     let form = root.visit(GLOBEX).await;
@@ -37,7 +37,9 @@ async fn an_organization_gets_members_a_rule_and_a_setup_link_in_the_console() {
     form.says(200, &format!("{name}?of={id}"));
     let link = format!("/tenants/acme/setup_links/{name}?of={id}");
     root.fill_in(&link, &[("domains", "globex.example")]).await.says(200, "shown only this once");
-    root.visit(GLOBEX).await.says(200, &format!("<span>{name}</span>"));
+    root.visit(GLOBEX).await.says(200, &format!("<strong>{name}</strong>"));
+    assert!(!root.visit("/tenants/acme/logins").await.text().contains(&name));
+    root.visit("/tenants/acme/logins/connections?q=globex.example").await.says(200, &name);
 
     root.fill_in("/tenants/acme/do/disable_organization?of=globex", &[])
         .await

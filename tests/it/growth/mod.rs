@@ -60,7 +60,9 @@ const MAY_GROW: &[(&str, &[&str])] = &[
             "/t/{slug}/scim/v2/{endpoint}",
             "/t/acme/scim/v2/Groups",
             "/v1/admin/tenants/{slug}/sources/{name}",
-            "console /tenants/{slug}/companies/{id}",
+            "console /tenants/{slug}/providers/{id}",
+            "console /tenants/{slug}/scim/{id}",
+            "console /tenants/{slug}/setup_links/{id}",
         ],
     ),
     (

@@ -33,7 +33,16 @@ const NOT_VISITED: &[(&str, &[&str])] = &[
             "console /cluster/do/{id}",
         ],
     ),
-    ("it redirects", &["/", "/t/{slug}", "console /", "console /tenants/{slug}/providers"]),
+    (
+        "it redirects",
+        &[
+            "/",
+            "/t/{slug}",
+            "console /",
+            "console /tenants/{slug}/providers",
+            "console /tenants/{slug}/companies*",
+        ],
+    ),
     (
         "it is a step of one login",
         &[
@@ -90,7 +99,7 @@ const PATH_VALUES: &[(&str, &[&str])] = &[
     ("acme", &["t", "tenants"]),
     ("USER", &["users", "by-user", "people", "members"]),
     ("web", &["clients", "applications"]),
-    ("corp", &["{kind}", "sources", "providers", "companies", "directories", "scim", "setup_links"]),
+    ("corp", &["{kind}", "sources", "providers", "directories", "scim", "setup_links"]),
     ("large", &["organizations"]),
     ("half", &["groups"]),
     ("editor", &["roles"]),

@@ -106,8 +106,8 @@ async fn the_console_shows_a_missing_mail_server_and_a_failing_directory() {
     let server = format!("ldap://{}", listener.local_addr().unwrap());
     let directory = json!({"server": server, "baseDn": "dc=corp", "domains": ["corp.example"]});
     world.set(json!({"directories": {"corp": directory}})).await;
-    let company = "/tenants/acme/companies/corp";
-    let page = root.visit(company).await;
+    let path = "/tenants/acme/directories/corp";
+    let page = root.visit(path).await;
     page.says(200, "Switched on");
     assert!(!page.text().contains("Last error"));
 
@@ -115,8 +115,9 @@ async fn the_console_shows_a_missing_mail_server_and_a_failing_directory() {
         world.try_login("acme", "ada@corp.example", "her password").await.refusal().1,
         "provider_failed"
     );
-    root.visit(company).await.says(200, "Failing");
-    root.visit("/tenants/acme/directories/corp").await.says(200, "Last error");
+    let page = root.visit(path).await;
+    page.says(200, "Failing");
+    page.says(200, "Last error");
     let source = world.get("/v1/admin/tenants/acme/sources/corp", &world.root()).await.json();
     let message = text_of(&source["items"][0]["last_error"], "message");
     assert!(output_of(&world, &world.root(), "admin source corp").await.contains(&message));

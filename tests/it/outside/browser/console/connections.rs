@@ -1,4 +1,4 @@
-//! Tasks on identity providers and companies. They save settings, and call no provider or directory.
+//! Tasks on identity providers and other connections. They save settings, and call no provider or directory.
 
 use hellojohn_domain::runtime::clock::{Clock as _, SystemClock};
 use hellojohn_harness::saml_provider::{ENTITY_ID, SamlStandIn};
@@ -19,16 +19,15 @@ pub(super) async fn add_google(walk: &mut ConsoleWalk<'_>) {
     walk.see("Google").await;
 }
 
-async fn begin_company(walk: &mut ConsoleWalk<'_>, name: &str, connection: &str) {
+async fn begin_connection(walk: &mut ConsoleWalk<'_>, tile: &str) {
     walk.begin().await;
-    walk.click("Organizations").await;
-    walk.click("New company").await;
-    walk.fill("Name", name).await;
-    walk.click(connection).await;
+    walk.click("Login methods").await;
+    walk.click(tile).await;
 }
 
 pub(super) async fn add_ldap(walk: &mut ConsoleWalk<'_>) {
-    begin_company(walk, "Initech", "LDAP directory").await;
+    begin_connection(walk, "Add an LDAP directory").await;
+    walk.see("SERVER_DIRECTORY_NETWORKS").await;
     walk.fill("Server URL", "ldaps://ldap.initech.example").await;
     walk.fill("Base DN", "dc=initech,dc=example").await;
     walk.fill("Service account (bind DN)", "cn=reader,dc=initech,dc=example").await;
@@ -38,19 +37,19 @@ pub(super) async fn add_ldap(walk: &mut ConsoleWalk<'_>) {
     walk.fill("Group or role here", "developers").await;
     walk.click("Save").await;
     walk.see("Your changes are saved").await;
-    walk.took_at_most(5);
+    walk.took_at_most(3);
     walk.judge("LDAP directory").await;
 }
 
 pub(super) async fn add_saml(walk: &mut ConsoleWalk<'_>) {
-    begin_company(walk, "Globex", "Single sign-on").await;
+    begin_connection(walk, "Add a SAML provider").await;
     let provider = SamlStandIn::new(SystemClock.now()).unwrap();
     walk.fill("Metadata (XML)", &provider_metadata(&provider, ENTITY_ID)).await;
     walk.fill("Trusted domains", "globex.example").await;
     walk.click("Save").await;
     walk.see("Your changes are saved").await;
-    walk.took_at_most(4);
-    walk.judge("globex").await;
+    walk.took_at_most(3);
+    walk.judge("SAML").await;
 }
 
 /// The provider takes requests at `/sso` of `origin`.
@@ -69,25 +68,26 @@ pub(crate) fn provider_metadata(provider: &SamlStandIn, origin: &str) -> String 
 }
 
 pub(super) async fn add_scim(walk: &mut ConsoleWalk<'_>) {
-    begin_company(walk, "Hooli", "SCIM source").await;
+    begin_connection(walk, "Add a SCIM source").await;
     walk.judge("SCIM source").await;
     walk.fill("Allowed domains", "hooli.example").await;
     walk.click("Save").await;
     walk.watch_for("#secret").await;
-    walk.took_at_most(4);
+    walk.took_at_most(3);
     walk.judge("SCIM source").await;
 }
 
 pub(super) async fn mail_a_setup_link(walk: &mut ConsoleWalk<'_>) {
-    begin_company(walk, "Umbrella", "Setup link").await;
+    begin_connection(walk, "Create a setup link").await;
     walk.judge("Setup link").await;
-    walk.fill("The company's domains", "umbrella.example").await;
+    walk.fill("Name", "umbrella").await;
+    walk.fill("Domains of its users", "umbrella.example").await;
     walk.fill("Mail the link to", "it@umbrella.example").await;
     walk.click("Save").await;
     walk.see("The link was mailed").await;
-    walk.took_at_most(4);
+    walk.took_at_most(3);
     walk.click("Continue").await;
-    walk.see("Waiting for the company").await;
+    walk.see("Waiting for the setup").await;
     walk.judge("umbrella").await;
     walk.open_link_mailed_to("it@umbrella.example").await;
     walk.see("Connect your company").await;

@@ -11,7 +11,7 @@ async fn judge_page(walk: &mut ConsoleWalk<'_>, path: &str, heading: &str) {
 pub(super) async fn judge_other_pages(walk: &mut ConsoleWalk<'_>) {
     judge_page(walk, "/logins", "Login methods").await;
     judge_page(walk, "/organizations", "Organizations").await;
-    judge_page(walk, "/companies?new=1", "New company").await;
+    judge_page(walk, "/logins/connections", "All connections").await;
     judge_page(walk, "/connect/saml", "SAML application").await;
     judge_page(walk, "/connect/workload", "Pod or pipeline").await;
     judge_page(walk, "/applications/grafana/activity", "Grafana").await;
