@@ -22,6 +22,7 @@ mod audit;
 mod cluster;
 mod forms;
 pub mod frame;
+mod mfa;
 mod organizations;
 mod sources;
 mod tenants;
@@ -38,6 +39,7 @@ use hellojohn_http::server::same_origin::OwnOrigins;
 use hellojohn_http::server::state::AppState;
 use hellojohn_http::{Auth, Credential, CredentialFlow, Plane, Surface, Verb};
 use hellojohn_service::{Code, Error};
+pub use tenants::setting_places::{SettingLink, list_settings};
 
 use self::frame::api::ApiProblem;
 use self::frame::visit::{Audience, RecentLogin, Visit, VisitParts};
@@ -124,6 +126,10 @@ pub fn surface() -> Surface<ConsoleState> {
         )
         .page(Post, "/tenants/{slug}/test/{id}", Administrator, tenants::checks::test)
         .form("/tenants/{slug}/logins", EVERY_WRITE, sources::logins::edit)
+        .form("/tenants/{slug}/mfa", EVERY_WRITE, mfa::page::edit)
+        .form("/tenants/{slug}/mfa/applications/{id}", EVERY_WRITE, mfa::rule_forms::application)
+        .form("/tenants/{slug}/mfa/apis/{id}", EVERY_WRITE, mfa::rule_forms::api)
+        .form("/tenants/{slug}/mfa/organizations/{id}", EVERY_WRITE, mfa::rule_forms::organization)
         .page(Get, "/tenants/{slug}/providers", Administrator, sources::providers::open)
         .form("/tenants/{slug}/providers/{id}", EVERY_WRITE, sources::providers::edit)
         .form("/tenants/{slug}/organizations", Never, organizations::pages::list)

@@ -12,6 +12,7 @@ use crate::forms::editor::Editor;
 use crate::forms::fields::{TENANT_API, texts_in};
 use crate::frame::api::{ApiProblem, segment};
 use crate::frame::visit::{Visit, go_to};
+use crate::mfa::sentences::RuleLine;
 
 const APIS: ListLayout = ListLayout {
     name: "apis",
@@ -49,8 +50,7 @@ pub(crate) async fn edit(visit: Visit) -> Shown {
     let editor = Editor::new(&visit, &TENANT_API)
         .at(&field!(Tenant.settings.apis[&name]).dotted())
         .section("", &["resource", "displayName", "scopes", "clients", "signingAlg"])
-        .section("api_access", &["allow", "everybody", "agents"])
-        .fold_unless_set("login_rule", &["require.level", "require"]);
+        .section("api_access", &["allow", "everybody", "agents"]);
     let mut problem = None;
     if visit.is_post() {
         match Box::pin(save(&visit, &editor, &name)).await {
@@ -62,6 +62,7 @@ pub(crate) async fn edit(visit: Visit) -> Shown {
         "form": editor.view(&stored.map(ShownObject), entry.tenant.revision, problem.as_ref()),
         "name": name,
         "issuer": visit.app().control_plane.plane().view().issuer_of(&entry),
+        "login_rule": stored.map(|api| RuleLine::of_api(&visit, &name, api)),
     });
     visit.show_again("api_settings", values, problem.as_ref())
 }

@@ -320,6 +320,8 @@ impl<'a> Editor<'a> {
                     || field.theirs.is_some()
                     || (section.opens_when_set && field.is_set)
             });
+            // A link to a setting names its fold.
+            section.is_open |= self.visit.value("unfold") == section.title;
         }
         sections.retain(|section| !section.paths.is_empty());
         FormView { revision, sections, fields, errors }

@@ -24,6 +24,7 @@ const PATHS: &[(&str, &str)] = &[
     ("look", "M12 3l5 7a6.5 6.5 0 1 1-10 0z"),
     ("mail", "M3 5h18v14H3zM3 7l9 6 9-6"),
     ("menu", "M4 6h16M4 12h16M4 18h16"),
+    ("mfa", "M12 3l8 3v6c0 4-3 8-8 9-5-1-8-5-8-9V6zM9 12l2 2 4-4"),
     ("mobile", "M7 2h10v20H7zM11 18h2"),
     ("organizations", "M3 21h18M5 21V4h9v17M14 10h5v11M9 8h1M9 12h1M9 16h1"),
     ("overview", "M5 20v-7M12 20V4M19 20V9"),

@@ -36,6 +36,7 @@ const GROUPS: &[(&str, &[SideSection])] = &[
         "authentication",
         &[
             ("logins", AdminTask::Read, &["/logins", "/providers", "/directories", "/scim", "/setup_links"]),
+            ("mfa", AdminTask::Read, &["/mfa"]),
             ("look", AdminTask::Read, &["/look"]),
         ],
     ),

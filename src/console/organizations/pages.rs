@@ -20,11 +20,10 @@ use serde_json::json;
 use super::connections::OrganizationConnections;
 use super::keys::{create_key, describe_keys};
 use crate::Shown;
-use crate::forms::editor::Editor;
-use crate::forms::fields::ORGANIZATION_RULE;
 use crate::frame::api::{ApiProblem, ApiReply, segment};
 use crate::frame::list_total::list_total;
 use crate::frame::visit::{Visit, go_to};
+use crate::mfa::sentences::RuleLine;
 use crate::users::groups::find_user;
 use crate::users::offered_names::OfferedNames;
 
@@ -77,10 +76,6 @@ pub(crate) async fn show(visit: Visit) -> Shown {
     let entry = visit.tenant_entry().await?;
     let settings = organization_settings(&entry.tenant)?;
     let roles = settings.role_names();
-    let editor = Editor::new(&visit, &ORGANIZATION_RULE)
-        .at("require")
-        .section("login_rule", &["level", "maxAgeSeconds", "networks", "mfaOutsideNetworks", "roles"])
-        .choices("roles", roles.iter().map(|&role| (role.to_owned(), role.to_owned())));
     let mut problem = None;
     if visit.is_post() && visit.value("do") == "make_key" {
         match Box::pin(create_key(&visit)).await {
@@ -88,7 +83,7 @@ pub(crate) async fn show(visit: Visit) -> Shown {
             Err(refusal) => problem = Some(refusal),
         }
     } else if visit.is_post() {
-        match Box::pin(change(&visit, &editor)).await {
+        match Box::pin(change(&visit)).await {
             Ok(_) => {
                 return go_to(
                     &visit.tenant_page(&format!("/organizations/{}?done=saved", segment(&visit.id))),
@@ -109,10 +104,9 @@ pub(crate) async fn show(visit: Visit) -> Shown {
         matches!(change.kind.as_str(), "disable_organization" | "enable_organization")
             && change.subject.as_deref() == Some(organization.slug.as_str())
     });
-    let of_rule = problem.as_ref().filter(|_| visit.value("do").is_empty());
     let may_read = visit.rights().may(AdminTask::Read);
     let values = json!({
-        "form": editor.view(&organization.require, 0, of_rule),
+        "login_rule": RuleLine::of_organization(&visit, &organization),
         "connections": may_read.then(|| OrganizationConnections::of(&visit, &entry.tenant.settings, &organization)),
         "organization": organization,
         "page": page,
@@ -130,8 +124,8 @@ pub(crate) async fn show(visit: Visit) -> Shown {
     visit.show_again("organization", values, problem.as_ref())
 }
 
-/// The field `do` tells the forms apart. That of the login rule has none.
-async fn change(visit: &Visit, editor: &Editor<'_>) -> Result<ApiReply, ApiProblem> {
+/// The field `do` tells the forms apart.
+async fn change(visit: &Visit) -> Result<ApiReply, ApiProblem> {
     visit.rights().check_task(AdminTask::ManageUsers)?;
     let (slug, id) = (&visit.slug, &visit.id);
     let put_member = |user: &str, by_email: bool| {
@@ -171,10 +165,9 @@ async fn change(visit: &Visit, editor: &Editor<'_>) -> Result<ApiReply, ApiProbl
             name: Patch::Set(visit.value("name").to_owned()),
             ..OrganizationPatch::default()
         },
-        _ => OrganizationPatch {
-            require: visit.parse_field("require.", &editor.patch())?,
-            ..OrganizationPatch::default()
-        },
+        _ => {
+            return Err(Error::invalid_field("do", "invalid", "names no form of this page; reload it").into());
+        }
     };
     visit.send(EditOrganization::call(id).tenant(slug).body(&patch)).await
 }

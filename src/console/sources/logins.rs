@@ -1,4 +1,4 @@
-//! Login methods: a switch for each method and provider, who needs MFA, and who may register.
+//! Login methods: a switch for each method and provider, the other connections, and who may register.
 
 use hellojohn_control::documents::{SocialKind, Tenant, TenantSettings};
 use hellojohn_control::{TenantEntry, field};
@@ -13,9 +13,8 @@ use super::offers::{is_sent, posted_values};
 use super::provider_presets::{PRESETS, provider_label};
 use crate::Shown;
 use crate::applications::pages::shown_tenant;
-use crate::forms::editor::Editor;
-use crate::forms::fields::TENANT;
 use crate::frame::visit::{Visit, go_to};
+use crate::tenants::setting_places::editor_for;
 
 #[derive(Serialize)]
 #[serde(rename_all = "snake_case")]
@@ -48,7 +47,12 @@ struct ProviderSwitch<'a> {
 }
 
 pub(crate) async fn edit(visit: Visit) -> Shown {
-    let (editor, mut problem) = (editor_of(&visit), None);
+    let editor = editor_for(&visit, "/logins").only_if(
+        &["settings.registrationDomains"],
+        "settings.selfRegistration",
+        &["true"],
+    );
+    let mut problem = None;
     if visit.is_post() {
         let mut patch = editor.patch();
         for name in [posted_values(&visit, "provider"), posted_values(&visit, "was.provider")].concat() {
@@ -62,53 +66,18 @@ pub(crate) async fn edit(visit: Visit) -> Shown {
         }
     }
     let entry = visit.read_tenant().await?;
-    // A method can be switched off while the tenant's own database is down.
-    let users =
-        visit.read_stats().await.ok().filter(|stats| stats.counted_at.is_some()).map(|stats| stats.users);
     let (tenant, settings) = (shown_tenant(&entry), &entry.tenant.settings);
-    let mfa = match &settings.logins {
-        _ if settings.requires_mfa() => "everybody",
-        Some(rules) if !rules.two_factor_roles.is_empty() => "groups",
-        _ => "optional",
-    };
     let values = json!({
         "form": editor.view(&tenant, entry.tenant.revision, problem.as_ref()),
         "providers": provider_switches(&visit, &entry),
         // The name is needed before the form opens, because it is part of the redirect URI.
         "tiles": PRESETS.iter().map(|preset| (preset, free_name(settings, preset.name))).collect::<Vec<_>>(),
         "connections": describe_own(&visit, settings),
-        "mfa": mfa,
-        "users": users.map(|users| json!({"total": users.total, "with_mfa": users.with_mfa})),
-        "has_sms": settings.sms.is_some(),
         "registration": WhoRegisters::of(settings),
         "login_page": format!("{}/t/{}/login", visit.public_url(), visit.slug),
         "warnings": find_warnings(&tenant, None),
     });
     visit.show_again("logins", values, problem.as_ref())
-}
-
-fn editor_of(visit: &Visit) -> Editor<'_> {
-    Editor::new(visit, &TENANT)
-        .section(
-            "logins_own",
-            &["settings.logins.password", "settings.passkeys.enabled", "settings.logins.mailCode"],
-        )
-        .section(
-            "logins_mfa",
-            &[
-                "settings.logins.requireMfa",
-                "settings.logins.twoFactorRoles",
-                "settings.logins.mailCodeAfterPassword",
-            ],
-        )
-        .section(
-            "logins_registration",
-            &["settings.selfRegistration", "settings.registrationDomains", "settings.logins.signUpByCode"],
-        )
-        .fold_unless_set("login_rule", &["settings.require.level", "settings.require"])
-        .fold("logins_more", &["settings.passkeys", "settings.logins"])
-        .only_if(&["settings.logins.twoFactorRoles"], "settings.logins.requireMfa", &["false"])
-        .only_if(&["settings.registrationDomains"], "settings.selfRegistration", &["true"])
 }
 
 /// The position of a provider's switch, if the visitor has moved it.

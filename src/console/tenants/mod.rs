@@ -9,6 +9,7 @@ pub(crate) mod issuer_warnings;
 pub(crate) mod keys;
 pub(crate) mod look;
 pub(crate) mod overview;
+pub(crate) mod setting_places;
 pub(crate) mod settings;
 pub(crate) mod tenant_database;
 pub(crate) mod tenant_list;

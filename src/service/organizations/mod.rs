@@ -15,6 +15,7 @@ mod event_data;
 mod invitations;
 mod keys;
 mod locked;
+mod login_rules;
 mod member_login;
 mod own_organizations;
 pub mod prompt;

@@ -65,8 +65,8 @@ async fn the_console_asks_before_networks_that_leave_the_visitor_out() {
     let world = World::with_console().await;
     let (mut root, _) = world.in_console("local", ROOT).await;
     for (path, field) in [
-        ("/tenants/acme/logins", "settings.require.networks"),
-        ("/tenants/acme/applications/web", "require.networks"),
+        ("/tenants/acme/mfa", "settings.require.networks"),
+        ("/tenants/acme/mfa/applications/web", "require.networks"),
     ] {
         let form = root.visit(path).await;
         let question = root.send_unconfirmed(path, &form, &[(field, "192.0.2.0/24")]).await;

@@ -134,12 +134,14 @@ fn special(path: &str, is_client: bool, world: &World) -> Vec<(&'static str, Str
 
 /// The page of a field that its document's own page lacks.
 fn other_page(path: &str) -> Option<&'static str> {
+    let of_mfa = ["require.", "logins.requireMfa", "logins.twoFactorRoles", "logins.mailCodeAfterPassword"];
+    if of_mfa.iter().any(|start| path.starts_with(&format!("settings.{start}"))) {
+        return Some("/tenants/acme/mfa");
+    }
     match path.strip_prefix("settings.")?.split('.').next()? {
         "branding" => Some("/tenants/acme/look"),
         "publicUrl" => Some("/tenants/acme/domain"),
-        "logins" | "passkeys" | "registrationDomains" | "require" | "selfRegistration" => {
-            Some("/tenants/acme/logins")
-        }
+        "logins" | "passkeys" | "registrationDomains" | "selfRegistration" => Some("/tenants/acme/logins"),
         _ => None,
     }
 }
@@ -265,8 +267,9 @@ async fn settings_that_are_probably_not_meant_get_a_warning() {
     let world = World::with_console().await;
     let (mut root, _) = world.in_console("local", ROOT).await;
     root.visit(WEB).await.says(200, "Anybody can register");
-    let settings = [("settings.logins.twoFactorRoles", "*"), ("settings.selfRegistration", "false")];
-    root.fill_in("/tenants/acme/logins", &settings).await.says(200, "“*” matches no user");
+    root.fill_in("/tenants/acme/logins", &[("settings.selfRegistration", "false")]).await;
+    let everybody = [("settings.logins.twoFactorRoles", "*")];
+    root.fill_in("/tenants/acme/mfa", &everybody).await.says(200, "“*” matches no user");
     let page = root.fill_in(WEB, &[("providers", "gogle")]).await;
     page.says(200, "“gogle” is no login method");
     assert!(!page.text().contains("Anybody can register"));

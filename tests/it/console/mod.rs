@@ -16,6 +16,7 @@ mod first_day;
 mod forms;
 mod key_import;
 mod managed_by_files;
+mod mfa;
 mod navigation;
 mod organizations;
 mod overview;

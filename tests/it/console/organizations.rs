@@ -26,7 +26,7 @@ async fn an_organization_gets_members_a_rule_and_a_setup_link_in_the_console() {
     let owner = [("do", "add"), ("email", ann.as_str()), ("member_roles", "owner")];
     root.send_to(GLOBEX, &form, &owner).await.says(200, "ann@example.com");
     root.send_to(GLOBEX, &form, &[("do", "remove"), ("user", ann.as_str())]).await.says(409, "last owner");
-    root.send_to(GLOBEX, &form, &[("level", "mfa")]).await.says(200, "Your changes are saved");
+    root.fill_in("/tenants/acme/mfa/organizations/globex", &[("level", "mfa")]).await.says(200, "need MFA");
     let stored = world.at_organizations("GET", "/globex", Value::Null).await.json();
     assert_eq!(stored["require"]["level"], "mfa");
     root.visit(&format!("/tenants/acme/people/{ann}")).await.says(200, "Globex");

@@ -71,7 +71,7 @@ const MAY_GROW: &[(&str, &[&str])] = &[
     ),
     (
         "the statistics of up to 5,000 users are counted for each request",
-        &["/v1/admin/stats", "console /tenants/{slug}/overview", "console /tenants/{slug}/logins"],
+        &["/v1/admin/stats", "console /tenants/{slug}/overview", "console /tenants/{slug}/mfa"],
     ),
     ("a quick search reads a few thousand rows", &["console /tenants/{slug}/organizations"]),
     (

@@ -6,6 +6,7 @@
 
 pub mod invitations;
 mod keys;
+mod login_rules;
 pub mod members;
 mod ownerships;
 mod portions;

@@ -160,12 +160,12 @@ async fn only_an_explicit_choice_opens_an_application_to_everybody() {
 
 #[tokio::test]
 async fn the_console_unfolds_a_login_rule_that_is_set() {
-    const LOGINS: &str = "/tenants/acme/logins";
+    const MFA: &str = "/tenants/acme/mfa";
     let world = World::with_console().await;
     let (mut root, _) = world.in_console("local", ROOT).await;
-    root.visit(LOGINS).await.says(200, r#"fields"><summary>Login rule"#);
+    root.visit(MFA).await.says(200, r#"fields"><summary>Login rule"#);
     world.set(json!({"require": {"networks": ["192.0.2.0/24"]}})).await;
-    root.visit(LOGINS).await.says(200, "open><summary>Login rule");
+    root.visit(MFA).await.says(200, "open><summary>Login rule");
     world.end().await;
 }
 

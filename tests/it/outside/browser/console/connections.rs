@@ -38,7 +38,7 @@ pub(super) async fn add_ldap(walk: &mut ConsoleWalk<'_>) {
     walk.click("Save").await;
     walk.see("Your changes are saved").await;
     walk.took_at_most(3);
-    walk.judge("LDAP directory").await;
+    walk.judge("LDAP directory · ldap").await;
 }
 
 pub(super) async fn add_saml(walk: &mut ConsoleWalk<'_>) {
@@ -88,7 +88,7 @@ pub(super) async fn mail_a_setup_link(walk: &mut ConsoleWalk<'_>) {
     walk.took_at_most(3);
     walk.click("Continue").await;
     walk.see("Waiting for the setup").await;
-    walk.judge("umbrella").await;
+    walk.judge("Setup link · umbrella").await;
     walk.open_link_mailed_to("it@umbrella.example").await;
     walk.see("Connect your company").await;
 }

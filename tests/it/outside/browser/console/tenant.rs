@@ -50,11 +50,12 @@ pub(super) async fn upload_a_logo(walk: &mut ConsoleWalk<'_>) {
 
 pub(super) async fn require_mfa(walk: &mut ConsoleWalk<'_>, url: &str) {
     walk.begin().await;
-    walk.click("Login methods").await;
+    walk.click("MFA").await;
     walk.toggle("All users need MFA").await;
     walk.click("Save").await;
-    walk.see("Required of everybody").await;
+    walk.see("All users need MFA.").await;
     walk.took_at_most(3);
+    walk.judge("MFA").await;
     open_grafana(walk, url).await;
     walk.log_in(ANN, PASSWORD).await;
     walk.browser.reach("Set up MFA").await;

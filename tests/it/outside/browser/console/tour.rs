@@ -10,6 +10,7 @@ async fn judge_page(walk: &mut ConsoleWalk<'_>, path: &str, heading: &str) {
 
 pub(super) async fn judge_other_pages(walk: &mut ConsoleWalk<'_>) {
     judge_page(walk, "/logins", "Login methods").await;
+    judge_page(walk, "/mfa/applications/grafana", "Grafana").await;
     judge_page(walk, "/organizations", "Organizations").await;
     judge_page(walk, "/logins/connections", "All connections").await;
     judge_page(walk, "/connect/saml", "SAML application").await;

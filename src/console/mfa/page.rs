@@ -1,0 +1,97 @@
+//! Lists all that demands MFA in a tenant, and edits what the tenant itself demands.
+
+use hellojohn_api::operations::organizations::{ListOrganizations, OrganizationBody};
+use hellojohn_api::page::MAX_LIMIT;
+use hellojohn_control::{Slug, TenantEntry};
+use hellojohn_domain::control_plane::config_warnings::{ConfigWarning, find_warnings};
+use hellojohn_service::AdminTask;
+use serde_json::{Value, json};
+
+use super::sentences::RuleLine;
+use crate::Shown;
+use crate::applications::pages::shown_tenant;
+use crate::frame::api::{ApiProblem, segment};
+use crate::frame::visit::{Visit, go_to};
+use crate::tenants::setting_places::editor_for;
+use crate::users::offered_names::OfferedNames;
+
+/// Rules of organizations on a page.
+const PAGE: usize = 50;
+
+pub(crate) async fn edit(visit: Visit) -> Shown {
+    // The forms that add a rule name its owner.
+    for kind in ["applications", "apis", "organizations"] {
+        if let Some(id) = visit.given(kind) {
+            return go_to(&visit.tenant_page(&format!("/mfa/{kind}/{}", segment(&id))));
+        }
+    }
+    let (editor, mut problem) = (editor_for(&visit, "/mfa"), None);
+    if visit.is_post() {
+        match editor.save_tenant(editor.patch()).await {
+            Ok(_) => return go_to(&visit.tenant_page("/mfa?done=saved")),
+            Err(refusal) => problem = Some(refusal),
+        }
+    }
+    let entry = visit.read_tenant().await?;
+    // The tenant's rules can be changed while its own database is down.
+    let stats = visit.read_stats().await.ok().filter(|stats| stats.counted_at.is_some());
+    let ruled = Box::pin(read_ruled_organizations(&visit, &entry)).await;
+    let is_incomplete = ruled.is_err();
+    let mut ruled = ruled.unwrap_or_default();
+    let next = (ruled.len() > PAGE).then(|| ruled[PAGE - 1].slug.clone());
+    ruled.truncate(PAGE);
+    let organizations = Box::pin(read_offered_organizations(&visit, &entry)).await;
+
+    let (tenant, settings) = (shown_tenant(&entry), &entry.tenant.settings);
+    let mut warnings = find_warnings(&tenant, None);
+    warnings.retain(|warning| matches!(warning, ConfigWarning::NoRole { .. }));
+    let values = json!({
+        "form": editor.view(&tenant, entry.tenant.revision, problem.as_ref()),
+        "lines": list_lines(&visit, &entry, &ruled),
+        "is_incomplete": is_incomplete,
+        "page": {"next_cursor": next},
+        "known": OfferedNames::of(&visit, &entry),
+        "has_applications": !entry.clients.is_empty(),
+        "apis": settings.apis.keys().map(|name| (name, name)).collect::<Vec<_>>(),
+        "organizations": organizations,
+        "users": stats.map(|stats| json!({"total": stats.users.total, "with_mfa": stats.users.with_mfa})),
+        "has_sms": settings.sms.is_some(),
+        "warnings": warnings,
+    });
+    visit.show_again("mfa", values, problem.as_ref())
+}
+
+/// A further page has only the lines of organizations.
+fn list_lines(visit: &Visit, entry: &TenantEntry, organizations: &[OrganizationBody]) -> Vec<RuleLine> {
+    let (settings, mut lines) = (&entry.tenant.settings, Vec::new());
+    if visit.value("cursor").is_empty() {
+        lines.push(RuleLine::of_tenant(visit, settings));
+        lines.extend(entry.clients.values().map(|client| RuleLine::of_client(visit, client)));
+        lines.extend(settings.apis.iter().map(|(name, api)| RuleLine::of_api(visit, name, api)));
+    }
+    lines.extend(organizations.iter().map(|organization| RuleLine::of_organization(visit, organization)));
+    lines.retain(|line| !line.sentences.is_empty());
+    lines
+}
+
+/// The organizations with a rule that follow the cursor, and one more than a page if there are more.
+async fn read_ruled_organizations(
+    visit: &Visit,
+    entry: &TenantEntry,
+) -> Result<Vec<OrganizationBody>, ApiProblem> {
+    if entry.tenant.settings.organizations.is_none() {
+        return Ok(Vec::new());
+    }
+    let (by, after) = (visit.administrator()?, Slug::parse(visit.value("cursor")).ok());
+    let organizations = &visit.app().organizations;
+    Ok(organizations.list_with_login_rule(&by, &entry.tenant.slug, after.as_ref(), PAGE + 1).await?)
+}
+
+/// The organizations that the form for a new rule suggests. The visitor can type the slug of any other.
+async fn read_offered_organizations(visit: &Visit, entry: &TenantEntry) -> Value {
+    if entry.tenant.settings.organizations.is_none() || !visit.rights().may(AdminTask::Manage) {
+        return Value::Null;
+    }
+    let call = ListOrganizations::call().tenant(&visit.slug).limit(MAX_LIMIT);
+    visit.read(call).await.map_or(Value::Null, |page| json!(page.items))
+}

@@ -1,0 +1,88 @@
+//! The page that has all that demands MFA.
+
+use serde_json::{Value, json};
+
+use super::ROOT;
+use super::connections::stored;
+use crate::roles::tenant_roles::AUDITOR;
+use crate::world::World;
+
+const MFA: &str = "/tenants/acme/mfa";
+
+#[tokio::test]
+async fn one_page_says_and_edits_all_seven_places_that_demand_mfa() {
+    let world = World::with_console().await;
+    let api = json!({"resource": "https://wiki.example", "everybody": true});
+    world.set(json!({"organizations": {}, "passkeys": {}, "apis": {"wiki": api}})).await;
+    for name in ["globex", "initech"] {
+        world.add_organization_named(name).await;
+    }
+    world.holder_of(AUDITOR).await;
+    let (mut auditor, _) = world.in_console("acme", "sys.tenant-auditor@example.com").await;
+    let (mut root, _) = world.in_console("local", ROOT).await;
+    root.visit(MFA).await.says(200, "No rule demands MFA");
+
+    let of_client = [("two_factor_roles", "staff"), ("require.maxAgeSeconds", "2")];
+    let of_organization = [("level", "mfa"), ("roles", "owner")];
+    let of_tenant = [
+        ("settings.logins.twoFactorRoles", "sys:tenant-support"),
+        ("settings.require.roles", "finance"),
+        ("settings.require.mfaOutsideNetworks", "192.0.2.1"),
+    ];
+    let places = [
+        (
+            "?applications=web",
+            &of_client[..],
+            "Users in staff need MFA. All users log in again after 2 hours.",
+        ),
+        ("?apis=wiki", &[("require.level", "passkey")][..], "All users need a passkey."),
+        ("?organizations=globex", &of_organization[..], "Members with the role owner need MFA."),
+        ("", &of_tenant[..], "Users in Support need MFA. Users in finance need MFA outside 192.0.2.1."),
+    ];
+    for (query, fields, sentences) in places {
+        let form = root.visit(&format!("{MFA}{query}")).await;
+        root.send_to(form.url.path(), &form, fields).await.says(200, sentences);
+    }
+    let page = auditor.visit(MFA).await;
+    for (.., sentences) in places {
+        page.says(200, sentences);
+    }
+    assert!(!page.text().contains("initech"));
+    root.fill_in(MFA, &[("settings.logins.requireMfa", "true")]).await.says(200, "<p>All users need MFA.");
+
+    assert_eq!(stored(&world, "/clients/web").await["require"]["maxAgeSeconds"], 7200);
+    assert_eq!(stored(&world, "").await["settings"]["apis"]["wiki"]["require"]["level"], "passkey");
+    let globex = world.at_organizations("GET", "/globex", Value::Null).await.json();
+    assert_eq!(globex["require"]["roles"], json!(["owner"]));
+    for (below, words) in [
+        ("/logins", "Open MFA"),
+        ("/apis/wiki", "All users need a passkey."),
+        ("/organizations/globex", "Members with the role owner need MFA."),
+    ] {
+        let page = root.visit(&format!("/tenants/acme{below}")).await;
+        page.says(200, words);
+        assert!(!page.text().contains("mfaOutsideNetworks"), "{below}");
+    }
+    world.end().await;
+}
+
+#[tokio::test]
+async fn the_rules_of_many_organizations_go_on_on_the_next_page() {
+    let world = World::with_console().await;
+    world.set(json!({"organizations": {}})).await;
+    world
+        .sql(
+            r#"INSERT INTO organizations (tenant, id, slug, name, name_key, is_active, require, custom, created_at, updated_at)
+            SELECT 'acme', gen_random_uuid(), 'c' || n, 'Customer ' || n, 'customer ' || n, true, '{"level": "mfa"}', '{}', now(), now()
+            FROM generate_series(100, 150) n"#,
+        )
+        .await;
+    let (mut root, _) = world.in_console("local", ROOT).await;
+    let first = root.visit(MFA).await;
+    first.says(200, "cursor=c149");
+    assert_eq!(first.text().matches("All members need MFA.").count(), 50);
+    let second = root.visit(&format!("{MFA}?cursor=c149")).await;
+    second.says(200, "<strong>Customer 150</strong>");
+    assert_eq!(second.text().matches("All members need MFA.").count(), 1);
+    world.end().await;
+}
