@@ -1,10 +1,10 @@
 //! Login methods: a switch for each method and provider, the other connections, and who may register.
 
-use hellojohn_control::documents::{SocialKind, Tenant, TenantSettings};
+use hellojohn_control::documents::{SocialKind, SourceKey, Tenant, TenantSettings};
 use hellojohn_control::{TenantEntry, field};
 use hellojohn_domain::control_plane::config_warnings::find_warnings;
 use hellojohn_domain::login::first_factor::FirstFactor;
-use hellojohn_texts::text;
+use hellojohn_texts::{fill, text};
 use serde::Serialize;
 use serde_json::json;
 
@@ -102,16 +102,34 @@ fn provider_switches<'a>(visit: &Visit, entry: &'a TenantEntry) -> Vec<ProviderS
 }
 
 /// The names and labels of the login methods that an application can list.
+///
+/// `password` stands for all methods without a button. So its label names them, and their own boxes say "only".
 pub(crate) fn method_choices(visit: &Visit, entry: &TenantEntry) -> Vec<(String, String)> {
-    let (settings, mut choices) = (&entry.tenant.settings, Vec::new());
-    for own in [FirstFactor::Password, FirstFactor::Passkey, FirstFactor::MailCode] {
-        let label = text(visit.requester.language, &format!("console_logins_method_{}", own.name()));
-        choices.push((own.name().to_owned(), label.to_owned()));
+    let (settings, language) = (&entry.tenant.settings, visit.requester.language);
+    let label_of = |own: &FirstFactor| text(language, &format!("console_logins_method_{}", own.name()));
+    let only = |label: &str| fill(language, "console_logins_method_only", &[("method", label)]);
+    let included = [
+        (label_of(&FirstFactor::Password), settings.allows_password_login()),
+        (label_of(&FirstFactor::Passkey), settings.passkey_domain().is_some()),
+        (label_of(&FirstFactor::MailCode), settings.logins.as_ref().is_some_and(|logins| logins.mail_code)),
+        (text(language, "console_connection_ldap"), settings.directories.has(SourceKey::Enabled)),
+        (
+            text(language, "console_connection_provider"),
+            settings.social_providers.has(SourceKey::Button(false)),
+        ),
+    ];
+    let included: Vec<_> = included.into_iter().filter_map(|(label, is_on)| is_on.then_some(label)).collect();
+    let included = if included.is_empty() { "–".to_owned() } else { included.join(", ") };
+    let all = fill(language, "console_logins_method_all", &[("methods", &included)]);
+    let mut choices = vec![(FirstFactor::Password.name().to_owned(), all)];
+    for own in [FirstFactor::Passkey, FirstFactor::MailCode] {
+        choices.push((own.name().to_owned(), only(label_of(&own))));
     }
     for (name, provider) in &settings.social_providers {
-        choices.push((name.clone(), provider_label(name, provider).to_owned()));
+        let label = provider_label(name, provider);
+        choices.push((name.clone(), if provider.has_button() { label.to_owned() } else { only(label) }));
     }
-    choices.extend(settings.directories.keys().map(|name| (name.clone(), name.clone())));
+    choices.extend(settings.directories.keys().map(|name| (name.clone(), only(name))));
     // The installation's Google is in no tenant's settings.
     for method in visit.app().login_service.login_methods(entry, None) {
         if choices.iter().all(|(name, _)| *name != method.name) {

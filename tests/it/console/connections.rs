@@ -123,6 +123,17 @@ async fn a_form_that_runs_out_of_time_ends_at_a_page() {
 }
 
 #[tokio::test]
+async fn the_ticked_login_method_of_an_application_names_the_passkeys_that_it_includes() {
+    let world = World::with_console().await;
+    world.set(json!({"passkeys": {}})).await;
+    let (mut root, _) = world.in_console("local", ROOT).await;
+    let form = root.visit("/tenants/acme/applications/web/login").await;
+    form.says(200, "methods: Password, Passkey</label>");
+    form.says(200, ">Only: Passkey</label>");
+    world.end().await;
+}
+
+#[tokio::test]
 async fn a_setup_link_is_mailed_and_the_pages_show_what_scim_sent() {
     const LINK: &str = "/tenants/acme/setup_links/globex";
     let (world, sink) = (World::with_console().await, SmtpSink::start().await);
