@@ -70,13 +70,13 @@ async fn one_page_says_and_edits_all_seven_places_that_demand_mfa() {
 async fn the_rules_of_many_organizations_go_on_on_the_next_page() {
     let world = World::with_console().await;
     world.set(json!({"organizations": {}})).await;
-    world
-        .sql(
-            r#"INSERT INTO organizations (tenant, id, slug, name, name_key, is_active, require, custom, created_at, updated_at)
-            SELECT 'acme', gen_random_uuid(), 'c' || n, 'Customer ' || n, 'customer ' || n, true, '{"level": "mfa"}', '{}', now(), now()
-            FROM generate_series(100, 150) n"#,
-        )
-        .await;
+    world.add_organization_named("c100").await;
+    let ruled = world.at_organizations("PATCH", "/c100", json!({"require": {"level": "mfa"}})).await;
+    assert_eq!(ruled.status, 200, "{}", ruled.text());
+    let copies = "INSERT INTO organizations (tenant, id, slug, name, name_key, is_active, require, custom, created_at, updated_at) \
+        SELECT tenant, gen_random_uuid(), 'c' || n, 'Customer ' || n, 'customer ' || n, true, require, custom, created_at, updated_at \
+        FROM organizations, generate_series(101, 150) n";
+    world.sql(copies).await;
     let (mut root, _) = world.in_console("local", ROOT).await;
     let first = root.visit(MFA).await;
     first.says(200, "cursor=c149");
