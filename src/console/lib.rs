@@ -161,14 +161,34 @@ pub fn surface() -> Surface<ConsoleState> {
         .form(
             "/tenants/{slug}/applications/{id}",
             ToEdit(applications::pages::changes_access),
-            applications::pages::edit,
+            applications::form_tabs::settings,
+        )
+        .form(
+            "/tenants/{slug}/applications/{id}/login",
+            ToWrite(applications::pages::changes_access),
+            applications::form_tabs::login,
+        )
+        .form(
+            "/tenants/{slug}/applications/{id}/tokens",
+            ToWrite(applications::pages::changes_access),
+            applications::form_tabs::tokens,
+        )
+        .form(
+            "/tenants/{slug}/applications/{id}/protocol",
+            ToWrite(applications::pages::changes_access),
+            applications::form_tabs::protocol,
+        )
+        .form(
+            "/tenants/{slug}/applications/{id}/exceptions/settings",
+            ToWrite(applications::pages::changes_access),
+            applications::form_tabs::exceptions,
         )
         .form("/tenants/{slug}/applications/{id}/access", EVERY_WRITE, applications::client_access::edit)
         .page(
             Get,
             "/tenants/{slug}/applications/{id}/users",
             Administrator,
-            applications::access_lists::users,
+            applications::access_lists::go_to_access,
         )
         .page(
             Get,

@@ -9,11 +9,12 @@ use hellojohn_http::pages::table::{ListLayout, ListTable};
 use hellojohn_service::{AdminTask, Code, Error};
 use serde::de::DeserializeOwned;
 use serde_json::json;
+use tokio::time::timeout;
 
 use super::pages::OpenApplication;
 use crate::Shown;
 use crate::frame::api::{ApiProblem, segment};
-use crate::frame::visit::Visit;
+use crate::frame::visit::{Visit, go_to, with_query};
 use crate::users::list::UserLine;
 
 /// Most rows of a download, which must be ready within the time limit of a request.
@@ -27,13 +28,22 @@ const USERS_APPLICATIONS: ListLayout = ListLayout {
     ..ListLayout::PLAIN
 };
 
-pub(crate) async fn users(visit: Visit) -> Shown {
-    let (open, call) = (OpenApplication::read(&visit).await?, ListAllowedUsers::call(&visit.slug, &visit.id));
-    if visit.value("format") == "csv" {
-        return download(&visit.id, AllowedUser::to_csv(&read_all(&visit, call).await?));
-    }
-    let page = visit.read(call.cursor(visit.value("cursor"))).await?;
-    open.show_tab(&visit, "users", json!({"page": page}), None)
+/// The list had a tab of its own.
+pub(crate) async fn go_to_access(visit: Visit) -> Shown {
+    OpenApplication::read(&visit).await?;
+    let tab = visit.tenant_page(&format!("/applications/{}/access", segment(&visit.id)));
+    go_to(&with_query(&tab, &["format", "cursor"].map(|name| (name, visit.value(name)))))
+}
+
+pub(super) async fn download_users(visit: &Visit) -> Shown {
+    let users = read_all(visit, ListAllowedUsers::call(&visit.slug, &visit.id)).await?;
+    download(&visit.id, AllowedUser::to_csv(&users))
+}
+
+/// `None` if the users cannot be read in time. The rule above the list must stay editable while their database is down.
+pub(super) async fn read_users(visit: &Visit) -> Option<CountedPage<AllowedUser>> {
+    let call = ListAllowedUsers::call(&visit.slug, &visit.id).cursor(visit.value("cursor"));
+    timeout(visit.app().settings.http.request_timeout / 2, visit.read(call)).await.ok()?.ok()
 }
 
 pub(crate) async fn applications(visit: Visit) -> Shown {

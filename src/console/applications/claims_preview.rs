@@ -1,14 +1,15 @@
-//! The tab of an application that shows what it would receive about a chosen user.
+//! The tab "Try it": it starts a real login, and shows what the application would receive about a chosen user.
 
 use hellojohn_api::operations::rbac::{ClaimsPreview, ClaimsPreviewQuery, PreviewUserClaims};
 use hellojohn_control::documents::ClientOrganizations;
 use hellojohn_domain::accounts::user::UserId;
 use hellojohn_domain::organizations::OrganizationRef;
 use hellojohn_service::console::explain::DecodedJwt;
-use hellojohn_service::{Code, Error};
+use hellojohn_service::{AdminTask, Code, Error};
 use serde_json::{Map, Value, json};
 
 use super::pages::OpenApplication;
+use super::trial::lacks_user;
 use crate::Shown;
 use crate::frame::api::ApiProblem;
 use crate::frame::visit::Visit;
@@ -17,6 +18,9 @@ use crate::users::groups::find_user;
 pub(crate) async fn show(visit: Visit) -> Shown {
     let open = OpenApplication::read(&visit).await?;
     let (user, language) = (visit.value("user").trim(), visit.requester.language);
+    if user.is_empty() && visit.rights().may(AdminTask::Manage) && lacks_user(&visit, &open.client).await? {
+        return open.show_in_tab(&visit, "preview", "trial_user", json!({}), None);
+    }
     let mut values = json!({
         "user": user,
         "scope": visit.value("scope"),

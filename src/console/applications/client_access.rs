@@ -1,4 +1,4 @@
-//! Who may use an application, and which groups it receives.
+//! The tab Access: who may use an application and which groups it receives, above the users whom that lets in.
 //!
 //! In both fields an empty list means the opposite of no list. The general editor cannot tell the two apart.
 
@@ -12,6 +12,7 @@ use hellojohn_service::{Error, WriteCondition};
 use serde::Serialize;
 use serde_json::{Value, json};
 
+use super::access_lists::{download_users, read_users};
 use super::pages::OpenApplication;
 use crate::Shown;
 use crate::frame::api::ApiProblem;
@@ -95,11 +96,14 @@ impl<'a> AccessChoice<'a> {
     }
 }
 
-fn asks_exclusion(visit: &Visit, settings: &TenantSettings) -> bool {
+pub(super) fn asks_exclusion(visit: &Visit, settings: &TenantSettings) -> bool {
     settings.organizations.is_some() && visit.app().control_plane.plane().view().format() >= ORIGINS_FORMAT
 }
 
 pub(crate) async fn edit(visit: Visit) -> Shown {
+    if !visit.is_post() && visit.value("format") == "csv" {
+        return Box::pin(download_users(&visit)).await;
+    }
     let mut problem = None;
     if visit.is_post() {
         match save(&visit).await {
@@ -110,7 +114,10 @@ pub(crate) async fn edit(visit: Visit) -> Shown {
     let (open, known) = (OpenApplication::read(&visit).await?, visit.suggestions().await?);
     let rule =
         if visit.is_post() { AccessChoice::typed(&visit) } else { AccessChoice::stored(&visit, &open) };
-    let values = json!({"form": {"revision": open.client.revision}, "known": known, "rule": rule});
+    // Below a refused form, the list would not be that of the rule above it.
+    let users = if visit.is_post() { None } else { Box::pin(read_users(&visit)).await };
+    let values =
+        json!({"form": {"revision": open.client.revision}, "known": known, "rule": rule, "page": users});
     open.show_tab(&visit, "access", values, problem.as_ref())
 }
 

@@ -47,6 +47,8 @@ pub(crate) async fn connect(visit: Visit) -> Shown {
     }
     let editor = if visit.id == "service" {
         service_editor(&visit, &entry, &["admin_role", "service_roles"])
+    } else if entry.tenant.settings.organizations.is_some() {
+        Editor::new(&visit, &CLIENT).section("", &["organizations"])
     } else {
         Editor::new(&visit, &CLIENT)
     };
@@ -95,9 +97,9 @@ async fn connect_by_saml(visit: &Visit, entry: &TenantEntry, preset: Option<&Sam
         }
         Some(_) => editor,
         None => editor
-            .section("app_by_metadata", &["saml.metadata"])
+            .section("app_by_metadata", &["saml.metadata", "saml.metadata_url"])
             .section("app_by_hand", &["saml.entity_id", "saml.acs_urls"])
-            .fold("app_saml_more", &["saml"]),
+            .section("app_saml_user", &["saml.name_id"]),
     };
     let mut problem = None;
     if visit.is_post() {
@@ -221,12 +223,16 @@ async fn make_client(
     rights: Value,
 ) -> Result<Value, ApiProblem> {
     let url = visit.value("url").trim_end_matches('/');
+    let organizations = field!(Client.organizations).of(&rights).clone();
     let mut client: Value = match known {
         Some(known) if known.needs_url() => known.client(typed_url(visit)?.as_str()).into(),
         Some(known) => known.client("").into(),
         None if visit.id == "proxy" => proxy_client(typed_url(visit)?.as_str()).into(),
         None => plain_client(&visit.id, visit.value("url"), rights),
     };
+    if !organizations.is_null() {
+        field!(Client.organizations).set(&mut client, organizations);
+    }
     // It gives the application a tile on the account page.
     match known {
         Some(known) if known.needs_url() => field!(Client.client_uri).set(&mut client, json!(url)),

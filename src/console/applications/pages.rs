@@ -3,10 +3,10 @@
 use std::sync::Arc;
 
 use hellojohn_api::operations::audit::AuditListQuery;
-use hellojohn_api::operations::clients::{ClientFilter, GetClient, ListClients, PutClient, ShownClient};
+use hellojohn_api::operations::clients::{ClientFilter, ListClients, ShownClient};
 use hellojohn_api::operations::tenants::ShownTenant;
 use hellojohn_api::{ApiCall, PageOf};
-use hellojohn_control::documents::{Client, ClientOrganizations, ClientType, FieldPath, GrantType};
+use hellojohn_control::documents::{Client, ClientOrganizations, FieldPath};
 use hellojohn_control::{ClientId, TenantEntry, Timestamp, field};
 use hellojohn_domain::applications::client_kind::is_service;
 use hellojohn_domain::control_plane::config_warnings::find_warnings;
@@ -16,14 +16,13 @@ use serde::Serialize;
 use serde_json::{Value, json};
 
 use super::exceptions::has_exceptions;
+use super::field_places::{has_login_rule, sections_of};
 use super::instructions::recognise;
+use super::kinds::{kind_of, only_holds_keys, requests_tokens};
 use crate::Shown;
 use crate::audit::events::read_events;
-use crate::forms::editor::Editor;
-use crate::forms::fields::CLIENT;
 use crate::frame::api::{ApiProblem, segment};
-use crate::frame::visit::{Visit, VisitParts, go_to};
-use crate::sources::logins::method_choices;
+use crate::frame::visit::{Visit, VisitParts};
 
 /// The part of a [`ShownClient`] that names it, and the secret that a write has made.
 #[derive(Serialize)]
@@ -71,6 +70,7 @@ pub(super) struct ApplicationSummary<'a> {
     administers: bool,
     has_secret: bool,
     has_exceptions: bool,
+    requests_tokens: bool,
     old_secret_expires_at: Option<Timestamp>,
 }
 
@@ -80,14 +80,7 @@ impl<'a> ApplicationSummary<'a> {
             name: &client.name,
             client_id: &client.client_id,
             page: visit.tenant_page(&format!("/applications/{}", segment(client.client_id.as_str()))),
-            kind: match client.client_type {
-                _ if client.saml.is_some() => "saml_application",
-                _ if is_service(client) => "service",
-                _ if client.proxy.is_some() => "proxy",
-                _ if is_device(client) => "device",
-                ClientType::Confidential => "web",
-                ClientType::Public => "public",
-            },
+            kind: kind_of(client),
             mark: recognise(client).map(|(known, _)| (known.category, known.icon)),
             enabled: client.enabled,
             allowed: client.access.as_ref().map(|access| access.allow.as_slice()),
@@ -96,6 +89,7 @@ impl<'a> ApplicationSummary<'a> {
             administers: administers(client),
             has_secret: !client.secrets.is_empty() && client.workload.is_none(),
             has_exceptions: has_exceptions(client),
+            requests_tokens: requests_tokens(client),
             old_secret_expires_at: client.secrets.iter().find_map(|secret| secret.expires_at),
         }
     }
@@ -115,22 +109,56 @@ impl OpenApplication {
         Ok(Self { entry, client })
     }
 
-    /// Renders the template of a tab, with the values that all tabs share.
+    /// The name of each tab that has something for this application, with its path below the application's.
+    fn tabs(&self, current: &str) -> Vec<(&'static str, &'static str)> {
+        let (client, has_fields) = (&*self.client, |tab: &str| !sections_of(self, tab).is_empty());
+        let (has_users, is_for_keys) = (!is_service(client), only_holds_keys(client));
+        let is_provisioned = self.entry.tenant.settings.provisioning.contains_key(client.client_id.as_str());
+        let all = [
+            ("setup", "/setup", true),
+            ("settings", "", true),
+            ("access", "/access", has_users || client.limits_users() || client.visible_groups.is_some()),
+            ("login", "/login", has_fields("login") || has_login_rule(self)),
+            ("tokens", "/tokens", has_fields("tokens")),
+            ("protocol", "/protocol", true),
+            ("provisioning", "/provisioning", is_provisioned || (has_users && !is_for_keys)),
+            ("exceptions", "/exceptions", has_exceptions(client)),
+            ("preview", "/preview", !is_for_keys),
+            ("activity", "/activity", true),
+        ];
+        let shown = all.into_iter().filter(|(name, _, is_shown)| *is_shown || *name == current);
+        shown.map(|(name, below, _)| (name, below)).collect()
+    }
+
+    /// Renders the template that has the name of the tab.
     pub(super) fn show_tab(
         &self,
         visit: &Visit,
         tab: &str,
+        values: Value,
+        problem: Option<&ApiProblem>,
+    ) -> Shown {
+        self.show_in_tab(visit, tab, &format!("application_{tab}"), values, problem)
+    }
+
+    /// Renders a template with the values that all tabs share.
+    pub(super) fn show_in_tab(
+        &self,
+        visit: &Visit,
+        tab: &str,
+        template: &str,
         mut values: Value,
         problem: Option<&ApiProblem>,
     ) -> Shown {
         let (tenant, client) = (shown_tenant(&self.entry), json!(ShownClient::from(&self.client)));
         values["tab"] = json!(tab);
+        values["tabs"] = json!(self.tabs(tab));
         values["application"] = json!(ApplicationSummary::of(visit, &self.client));
         let mut warnings = values["warnings"].as_array().cloned().unwrap_or_default();
         let found = find_warnings(&tenant, Some((&client, self.entry.scopes.scopes.as_slice())));
         warnings.extend(found.iter().map(|warning| json!(warning)));
         values["warnings"] = Value::Array(warnings);
-        visit.show_again(&format!("application_{tab}"), values, problem)
+        visit.show_again(template, values, problem)
     }
 }
 
@@ -139,101 +167,8 @@ pub(crate) fn shown_tenant(entry: &TenantEntry) -> Value {
     json!(ShownTenant(Arc::clone(&entry.tenant)))
 }
 
-/// Whether its logins begin at a device, and never in a browser.
-fn is_device(client: &Client) -> bool {
-    client.grant_types.contains(&GrantType::DeviceCode)
-        && !client.grant_types.contains(&GrantType::AuthorizationCode)
-}
-
 pub(crate) fn administers(client: &Client) -> bool {
     client.admin_role.is_some() || client.scopes.iter().any(|scope| scope.as_str() == ADMIN_SCOPE)
-}
-
-pub(crate) async fn edit(visit: Visit) -> Shown {
-    let (open, name) = (OpenApplication::read(&visit).await?, segment(&visit.id));
-    let (editor, mut problem) = (editor_of(&visit, &open), None);
-    if visit.is_post() {
-        match editor.save(PutClient::call(&visit.slug, &visit.id).patch(editor.patch())).await {
-            Ok(reply) => {
-                let saved = AnsweredClient::of(&reply.body);
-                // A client that becomes confidential gets a secret.
-                if saved.client_secret.is_some() {
-                    return visit.show("secret", json!({"client": saved}));
-                }
-                return go_to(&visit.tenant_page(&format!("/applications/{name}?done=saved")));
-            }
-            Err(refusal) => problem = Some(refusal),
-        }
-    }
-    let stored = visit.send(GetClient::call(&visit.slug, &visit.id)).await?;
-    let form = editor.view(&stored.body, stored.revision, problem.as_ref());
-    open.show_tab(&visit, "settings", json!({"form": form}), problem.as_ref())
-}
-
-fn editor_of<'a>(visit: &'a Visit, OpenApplication { entry, client }: &OpenApplication) -> Editor<'a> {
-    let scopes = entry.scopes.scopes.iter().map(|scope| (scope.name.to_string(), scope.name.to_string()));
-    let issuers = entry.tenant.settings.workload_issuers.keys().map(|name| (name.clone(), name.clone()));
-    let editor = Editor::new(visit, &CLIENT)
-        .choices("scopes", scopes.clone())
-        .choices("default_scopes", scopes)
-        .choices("workload.issuer", issuers)
-        .choices("providers", method_choices(visit, entry))
-        .section("app_general", &["name", "enabled"]);
-    if is_service(client) {
-        return editor
-            .without(&["saml"])
-            .section(
-                "app_rights",
-                &["scopes", "only_listed_scopes", "resources", "admin_role", "service_roles"],
-            )
-            .fold("app_workload", &["workload.issuer", "workload.subject", "workload"])
-            .rest();
-    }
-    // In plain sight, so that they do not stay by oversight.
-    let editor =
-        if client.exceptions.is_some() { editor.section("app_exceptions", &["exceptions"]) } else { editor };
-    let editor = if client.proxy.is_some() { editor.section("app_proxy", &["proxy"]) } else { editor };
-    let editor = if client.saml.is_some() {
-        editor
-            .section(
-                "app_saml",
-                &[
-                    "saml.entity_id",
-                    "saml.acs_urls",
-                    "saml.name_id",
-                    "saml.attributes",
-                    "saml.role_attributes",
-                ],
-            )
-            .fold("app_saml_more", &["saml"])
-    } else {
-        editor
-            .without(&["saml"])
-            .section("app_urls", &["redirect_uris", "post_logout_redirect_uris", "allowed_origins"])
-            .section("app_rights", &["scopes", "grant_types", "first_party", "password_api"])
-            .fold(
-                "app_tokens",
-                &[
-                    "access_ttl_seconds",
-                    "refresh_ttl_seconds",
-                    "ends_with_session",
-                    "rotate_refresh_tokens",
-                    "require_dpop",
-                    "api_key_max_days",
-                    "only_listed_scopes",
-                    "default_scopes",
-                    "default_audiences",
-                    "claims",
-                    "claim_sources",
-                ],
-            )
-            .fold("app_agent", &["metadata_url", "open_registration"])
-    };
-    editor
-        .section("app_login", &["providers", "require_verified_email", "two_factor_roles"])
-        .fold_unless_set("login_rule", &["require.level", "require"])
-        .fold("app_links", &["client_uri", "initiate_login_uri", "logo_uri", "policy_uri", "tos_uri"])
-        .rest()
 }
 
 pub(crate) async fn activity(visit: Visit) -> Shown {

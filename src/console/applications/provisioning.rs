@@ -64,9 +64,11 @@ pub(crate) async fn edit(visit: Visit) -> Shown {
             "profile",
             SCIM_PROFILES.iter().map(|profile| (profile.name.to_owned(), profile.title.to_owned())),
         )
-        .section("", &["profile", "url", "token", "userName", "groups", "onLeave", "repair"])
-        .fold_unless_set("scim_oauth", &["tokenUrl", "clientId", "clientSecret", "scope"])
-        .rest();
+        .section(
+            "",
+            &["enabled", "profile", "url", "token", "userName", "attributes", "groups", "onLeave", "repair"],
+        )
+        .fold_unless_set("scim_oauth", &["tokenUrl", "clientId", "clientSecret", "scope"]);
     let mut problem = None;
     if visit.is_post() {
         match editor.save_tenant(entry.patch(editor.patch())).await {

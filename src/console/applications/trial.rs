@@ -13,7 +13,7 @@ use hellojohn_service::oauth::{ClientTrial, TrialStart};
 use hellojohn_service::saml::saml_url;
 use hellojohn_service::tokens::TokenSet;
 use hellojohn_service::{AdminTask, Code, Error};
-use serde_json::json;
+use serde_json::{Value, json};
 
 use super::pages::OpenApplication;
 use crate::Shown;
@@ -22,6 +22,7 @@ use crate::frame::visit::{Cookie, Visit, go_to};
 
 /// Nobody receives mail in this domain (RFC 2606), so nobody can reset the password. The sweep `test_users` deletes this user.
 pub(crate) const TEST_USER: &str = "test-user@hellojohn.example";
+const TAB: &str = "preview";
 /// The claims that stand above the full list.
 const SUMMARY: [&str; 7] = ["email", "name", "preferred_username", "sub", "groups", "roles", "scope"];
 /// How long the login may take.
@@ -31,12 +32,13 @@ const LIFE: Duration = Duration::from_secs(60 * 60);
 pub(crate) async fn try_it(visit: Visit) -> Shown {
     let (app, here) = (visit.app(), visit.tenant_page(&format!("/applications/{}/try", segment(&visit.id))));
     visit.rights().check_task(AdminTask::Manage)?;
-    let client = OpenApplication::read(&visit).await?.client;
+    let open = OpenApplication::read(&visit).await?;
+    let client = &*open.client;
     if visit.is_post() {
-        return make_test_user(&visit, &client).await;
+        return make_test_user(&visit, &open).await;
     }
-    if lacks_user(&visit, &client).await? {
-        return visit.show("trial_user", json!({}));
+    if lacks_user(&visit, client).await? {
+        return open.show_in_tab(&visit, TAB, "trial_user", json!({}), None);
     }
     // An assertion is for the application alone, so this login ends there.
     if client.saml.is_some() && client.redirect_uris.is_empty() {
@@ -71,13 +73,13 @@ pub(crate) async fn try_it(visit: Visit) -> Shown {
         }),
     };
     match tokens {
-        Ok(tokens) => show(&visit, &tokens),
-        Err(error) => visit.show_again("trial", json!({}), Some(&ApiProblem::from(error))),
+        Ok(tokens) => open.show_in_tab(&visit, TAB, "trial", view_claims(&visit, &tokens), None),
+        Err(error) => open.show_in_tab(&visit, TAB, "trial", json!({}), Some(&ApiProblem::from(error))),
     }
 }
 
 /// Whether a login is about to begin in a tenant without users.
-async fn lacks_user(visit: &Visit, client: &Client) -> Result<bool, ApiProblem> {
+pub(super) async fn lacks_user(visit: &Visit, client: &Client) -> Result<bool, ApiProblem> {
     let needs_user = client.saml.is_some() || client.grant_types.contains(&GrantType::AuthorizationCode);
     if !needs_user || !visit.value("state").is_empty() || !visit.value("anyway").is_empty() {
         return Ok(false);
@@ -86,7 +88,7 @@ async fn lacks_user(visit: &Visit, client: &Client) -> Result<bool, ApiProblem> 
 }
 
 /// Makes a user whom the application allows, and shows the password once.
-async fn make_test_user(visit: &Visit, client: &Client) -> Shown {
+async fn make_test_user(visit: &Visit, open: &OpenApplication) -> Shown {
     // The end has every class of characters that a password policy can require.
     let password = format!("{}-aZ7", new_verifier(visit.app().rng.as_ref()).expose());
     let user = NewUser {
@@ -95,7 +97,7 @@ async fn make_test_user(visit: &Visit, client: &Client) -> Shown {
         ..NewUser::new(visit.tenant()?, TEST_USER.to_owned())
     };
     let made = visit.read(CreateUser::call().body(&user)).await?;
-    let allowed = client.access.as_ref().map(|access| access.allow.as_slice()).unwrap_or_default();
+    let allowed = open.client.access.as_ref().map(|access| access.allow.as_slice()).unwrap_or_default();
     let role = allowed.iter().filter_map(|name| Role::parse(name).ok()).find(|role| !role.is_system());
     let mut problem = None;
     if let Some(role) = role {
@@ -104,11 +106,11 @@ async fn make_test_user(visit: &Visit, client: &Client) -> Shown {
             visit.send(ChangeUserRoles::call(&made.user.id).tenant(&visit.slug).body(&change)).await.err();
     }
     let values = json!({"email": TEST_USER, "password": password, "user_id": made.user.id});
-    visit.show_again("trial_user", values, problem.as_ref())
+    open.show_in_tab(visit, TAB, "trial_user", values, problem.as_ref())
 }
 
-/// Shows the claims, and never the tokens.
-fn show(visit: &Visit, tokens: &TokenSet) -> Shown {
+/// The claims, and never the tokens.
+fn view_claims(visit: &Visit, tokens: &TokenSet) -> Value {
     let claims =
         |token: &str| DecodedJwt::of(token).map(|decoded| decoded.explained(visit.requester.language));
     let id_token = tokens.id.as_ref().and_then(|token| claims(token.expose()));
@@ -119,11 +121,10 @@ fn show(visit: &Visit, tokens: &TokenSet) -> Shown {
         let list = serde_json::from_str::<Vec<String>>(value);
         Some((name, list.map_or_else(|_| value.clone(), |list| list.join(", "))))
     });
-    let values = json!({
+    json!({
         "summary": summary.filter(|(_, value)| !value.is_empty()).collect::<Vec<_>>(),
         "id_token": id_token,
         "access_token": access_token,
         "refreshes": tokens.refresh.is_some(),
-    });
-    visit.show("trial", values)
+    })
 }

@@ -118,6 +118,11 @@ pub(super) fn as_shown(field: &FormField, stored: &Value, default: &Value) -> Va
     }
 }
 
+/// Whether the document has another value than the field's declared default.
+pub(crate) fn is_set(field: &FormField, document: &Value) -> bool {
+    as_shown(field, field.stored(document), &field.default) != as_shown(field, &Value::Null, &field.default)
+}
+
 fn object_of(fields: &[FormField], value_of: impl Fn(&FormField) -> Value) -> Value {
     let members = fields.iter().map(|field| (field.path.clone(), value_of(field)));
     Value::Object(members.filter(|(_, value)| !value.is_null()).collect())

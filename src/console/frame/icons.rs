@@ -4,6 +4,8 @@ use minijinja::{Error, ErrorKind, Value};
 
 const PATHS: &[(&str, &str)] = &[
     ("add", "M12 5v14M5 12h14"),
+    ("agent", "M5 8h14v11H5zM12 8V4M9 13h.1M15 13h.1M2 12v3M22 12v3"),
+    ("api_keys", "M2 12a4 4 0 1 0 8 0a4 4 0 1 0-8 0M10 12h12M18 12v4M22 12v3"),
     ("apis", "M8 7l-5 5 5 5M16 7l5 5-5 5M13 5l-2 14"),
     ("applications", "M4 4h6v6H4zM14 4h6v6h-6zM4 14h6v6H4zM14 14h6v6h-6z"),
     ("attributes", "M3 3h8l10 10-8 8L3 11zM7.5 7.5h.01"),

@@ -38,7 +38,7 @@ impl RuleLine {
         Self { kind: "", name, form: "#editor".to_owned(), sentences: words.sentences }
     }
 
-    pub(super) fn of_client(visit: &Visit, client: &Client) -> Self {
+    pub(crate) fn of_client(visit: &Visit, client: &Client) -> Self {
         let mut words = RuleWords::new(visit, if is_service(client) { "requests" } else { "users" });
         if is_service(client) {
             // A service has no login, so only the networks concern it.

@@ -9,6 +9,15 @@ if (filter instanceof HTMLInputElement) {
   });
 }
 
+// An application whose tokens name an organization is for customers, so the box that keeps them out follows that choice.
+const organizations = document.getElementById("organizations");
+const excludes = document.querySelector("[name=excludes]");
+if (organizations instanceof HTMLSelectElement && excludes instanceof HTMLInputElement) {
+  organizations.addEventListener("change", () => {
+    excludes.checked = organizations.value === "off";
+  });
+}
+
 // The server takes a new group as a restriction. With "Everybody" the groups are hidden, so they must not be sent.
 document.getElementById("who-everybody")?.closest("form")?.addEventListener("formdata", ({ formData }) => {
   if (formData.get("who") === "everybody") formData.delete("chosen");

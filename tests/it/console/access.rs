@@ -202,9 +202,13 @@ async fn a_destructive_step_needs_a_fresh_login_with_every_factor() {
     world.clock.advance(Duration::from_secs(31 * 60));
     let form = root.send_to("/tenants/acme", &form, &[("name", "Acme")]).await;
     form.says(200, "Your changes are saved");
-    root.send_to("/tenants/acme/applications/web", &application, &[("admin_role", ADMIN)])
-        .await
-        .says(403, "needs a fresh login");
+    root.send_to(
+        "/tenants/acme/applications/web",
+        &application,
+        &[("redirect_uris", "https://other.example/back")],
+    )
+    .await
+    .says(403, "needs a fresh login");
     let kept = root.send_to("/tenants/acme", &form, &[("status", "suspended")]).await;
     kept.says(403, "<option value=\"suspended\" selected>");
     let login = root.send_to(DELETE, &page, &[]).await;

@@ -266,7 +266,6 @@ async fn a_device_is_connected_without_a_url_and_gets_its_codes() {
     let setup =
         root.fill_in("/tenants/acme/connect/device", &[("client_id", "tv"), ("who", "everybody")]).await;
     setup.says(200, "device_authorization -d client_id=tv");
-    assert!(!setup.text().contains(">Try it<"));
     let codes = world.form("/t/acme/oauth2/device_authorization", &[], &[("client_id", "tv")]).await;
     assert!(codes.json()["user_code"].is_string(), "{}", codes.text());
     world.end().await;

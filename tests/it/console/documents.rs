@@ -8,6 +8,7 @@ use serde_json::{Value, json};
 use super::{ROOT, VisitedPage};
 use crate::registration::hook::HOOK_SECRET;
 use crate::world::World;
+use crate::world::page_browser::PageBrowser;
 
 const WEB: &str = "/tenants/acme/applications/web";
 
@@ -119,9 +120,7 @@ fn special(path: &str, is_client: bool, world: &World) -> Vec<(&'static str, Str
         "claim_sources" => pairs(&[("claim_sources.0.key", "email")]),
         "proxy.headers" => pairs(&[("proxy.headers.0.key", "X-Team")]),
         "default_scopes" => pairs(&[("scopes", "email")]),
-        "client_type" | "metadata_url" | "open_registration" => {
-            pairs(&[("client_type", "public"), ("grant_types", "authorization_code")])
-        }
+        "client_type" => pairs(&[("client_type", "public"), ("grant_types", "authorization_code")]),
         "attributes" => pairs(&[("attributes.0.key", "department")]),
         "subjectMember" => pairs(&[("kind", "oauth2"), ("issuer", "")]),
         "settings.sms.kind" => pairs(&[("settings.sms.secret", "secret")]),
@@ -144,6 +143,35 @@ fn other_page(path: &str) -> Option<&'static str> {
         "logins" | "passkeys" | "registrationDomains" | "selfRegistration" => Some("/tenants/acme/logins"),
         _ => None,
     }
+}
+
+/// What makes a service the kind of application that shows this field.
+fn kind_with(path: &str) -> Value {
+    match path.split('.').next().unwrap() {
+        "admin_role" | "jwks" | "saml" | "service_claims" | "service_roles" | "workload" => json!({}),
+        "metadata_url" | "open_registration" => {
+            json!({"client_type": "public", "grant_types": ["authorization_code"], "require_pkce": true})
+        }
+        "organizations" => json!({"organizations": "optional"}),
+        "proxy" => json!({"proxy": {"origins": ["https://site.example"]}}),
+        _ => json!({"grant_types": ["authorization_code"], "resources": ["https://other.example"]}),
+    }
+}
+
+async fn find_page_of_application(browser: &mut PageBrowser<'_>, path: &str) -> &'static str {
+    let pages = [
+        "/tenants/acme/applications/app",
+        "/tenants/acme/applications/app/tokens",
+        "/tenants/acme/applications/app/protocol",
+        "/tenants/acme/applications/app/login",
+        "/tenants/acme/applications/app/exceptions/settings",
+    ];
+    for page in pages {
+        if browser.visit(page).await.text().contains(&format!(" name=\"was.{path}\"")) {
+            return page;
+        }
+    }
+    "/tenants/acme/mfa/applications/app"
 }
 
 /// Types a text into a field, or into the first row of a map. A duration is in its stored unit.
@@ -203,6 +231,9 @@ async fn every_declared_member_can_be_seen_and_changed() {
             }
             world.put_tenant("acme", tenant.clone()).await;
             world.put_client("acme", "app", client.clone()).await;
+            if !api.is_empty() {
+                world.put_client("acme", "app", kind_with(&path)).await;
+            }
             if path.starts_with("saml.") {
                 world.put_client("acme", "app", application.clone()).await;
             }
@@ -220,6 +251,11 @@ async fn every_declared_member_can_be_seen_and_changed() {
             let (before, special, mut last) =
                 (value_in(read().await), special(&path, !api.is_empty(), &world), String::new());
             let page = other_page(&path).unwrap_or(page);
+            let page = if api.is_empty() {
+                page
+            } else {
+                Box::pin(find_page_of_application(&mut root, &path)).await
+            };
             for text in candidates(&schema) {
                 let form = root.visit(page).await;
                 form.says(200, &format!(" name=\"was.{path}\""));
@@ -270,7 +306,7 @@ async fn settings_that_are_probably_not_meant_get_a_warning() {
     root.fill_in("/tenants/acme/logins", &[("settings.selfRegistration", "false")]).await;
     let everybody = [("settings.logins.twoFactorRoles", "*")];
     root.fill_in("/tenants/acme/mfa", &everybody).await.says(200, "“*” matches no user");
-    let page = root.fill_in(WEB, &[("providers", "gogle")]).await;
+    let page = root.fill_in(&format!("{WEB}/login"), &[("providers", "gogle")]).await;
     page.says(200, "“gogle” is no login method");
     assert!(!page.text().contains("Anybody can register"));
     world.end().await;
@@ -300,9 +336,12 @@ async fn a_simultaneous_change_is_a_conflict_that_loses_nothing() {
         )
         .await;
     let fewer = json!({"email": {"a": "roles"}});
-    root.fill_in(WEB, &[("remove.claim_sources.0.value.1", "1"), ("claim_sources.1.key", "")])
-        .await
-        .says(200, "Your changes are saved");
+    root.fill_in(
+        &format!("{WEB}/tokens"),
+        &[("remove.claim_sources.0.value.1", "1"), ("claim_sources.1.key", "")],
+    )
+    .await
+    .says(200, "Your changes are saved");
     assert_eq!(
         world.get("/v1/admin/tenants/acme/clients/web", &world.root()).await.json()["claim_sources"],
         fewer

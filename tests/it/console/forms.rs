@@ -11,6 +11,8 @@ use crate::world::World;
 const SETTINGS: &str = "/tenants/acme";
 const LOGINS: &str = "/tenants/acme/logins";
 const APP: &str = "/tenants/acme/applications/app";
+const APP_TOKENS: &str = "/tenants/acme/applications/app/tokens";
+const APP_PROTOCOL: &str = "/tenants/acme/applications/app/protocol";
 const SAVED: &str = "Your changes are saved";
 const LIFETIME: &str = "settings.tokens.accessTtlSeconds";
 
@@ -37,9 +39,14 @@ async fn an_untouched_form_has_no_json_and_changes_nothing() {
         "claim_sources": {"email": {"a.b": "roles", "c": "custom.d"}}});
     world.put_client("acme", "app", client).await;
     let (mut root, _) = world.in_console("local", ROOT).await;
-    for (page, api) in
-        [(SETTINGS, ""), (LOGINS, ""), (APP, "/clients/app"), ("/tenants/acme/scopes/email", "/scopes")]
-    {
+    for (page, api) in [
+        (SETTINGS, ""),
+        (LOGINS, ""),
+        (APP, "/clients/app"),
+        (APP_TOKENS, "/clients/app"),
+        (APP_PROTOCOL, "/clients/app"),
+        ("/tenants/acme/scopes/email", "/scopes"),
+    ] {
         let before = stored(&world, api).await;
         let form = root.visit(page).await;
         // The keys are check boxes.
@@ -51,7 +58,7 @@ async fn an_untouched_form_has_no_json_and_changes_nothing() {
     }
 
     let private_key = rcgen::KeyPair::generate().unwrap().serialize_pem();
-    let refused = root.fill_in(APP, &[("jwks.pem", &private_key)]).await;
+    let refused = root.fill_in(APP_PROTOCOL, &[("jwks.pem", &private_key)]).await;
     refused.says(422, "Never paste a private key");
     assert!(!refused.text().contains("BEGIN PRIVATE"));
     world.end().await;
@@ -74,7 +81,7 @@ async fn controls_show_what_is_in_force_and_errors_name_their_labels() {
     form.says(200, "minLength-hint\" value=\"\" placeholder=\"9\"");
     root.send_to(SETTINGS, &form, &[(LIFETIME, "5")]).await.says(200, SAVED);
     assert_eq!(stored(&world, "").await["settings"]["tokens"], json!({"accessTtlSeconds": 300}));
-    let application = root.visit("/tenants/acme/applications/web").await;
+    let application = root.visit("/tenants/acme/applications/web/tokens").await;
     application.says(200, "access_ttl_seconds-hint\" value=\"\" placeholder=\"5\"");
 
     let switches = root.visit(LOGINS).await.controls();
@@ -145,17 +152,17 @@ async fn a_form_opens_after_a_recent_login_and_leaves_time_to_fill_it_in() {
 #[tokio::test]
 async fn an_old_login_changes_only_the_harmless_fields_of_an_application() {
     let world = World::with_console().await;
-    let client = json!({"redirect_uris": ["https://app.example/back"], "two_factor_roles": ["finance"]});
+    let client = json!({"redirect_uris": ["https://app.example/back"]});
     world.put_client("acme", "app", client).await;
     let (mut root, _) = world.in_console("local", ROOT).await;
     let (form, before) = (root.visit(APP).await, stored(&world, "/clients/app").await);
+    let protocol = root.visit(APP_PROTOCOL).await;
     world.clock.advance(Duration::from_secs(31 * 60));
-    for change in [
-        ("client_type", "confidential"),
-        ("two_factor_roles", ""),
-        ("redirect_uris", "https://other.example/back"),
+    for (path, page, change) in [
+        (APP_PROTOCOL, &protocol, ("client_type", "confidential")),
+        (APP, &form, ("redirect_uris", "https://other.example/back")),
     ] {
-        root.send_to(APP, &form, &[change]).await.says(403, "needs a fresh login");
+        root.send_to(path, page, &[change]).await.says(403, "needs a fresh login");
     }
     assert_eq!(stored(&world, "/clients/app").await, before);
     root.send_to(APP, &form, &[("name", "Payroll")]).await.says(200, SAVED);

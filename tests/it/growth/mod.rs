@@ -46,7 +46,7 @@ const MAY_GROW: &[(&str, &[&str])] = &[
             "/v1/admin/tenants/{slug}/clients/{client_id}/users",
             "/v1/admin/tenants/acme/clients/wiki/users",
             "/v1/admin/tenants/{slug}/clients/{client_id}/provisioning/plan*",
-            "console /tenants/{slug}/applications/{id}/users*",
+            "console /tenants/{slug}/applications/{id}/access*",
             "console /tenants/{slug}/applications/{id}/provisioning",
         ],
     ),

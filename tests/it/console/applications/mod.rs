@@ -4,6 +4,7 @@ mod access_lists;
 mod apis;
 mod connect;
 mod exceptions;
+mod form_tabs;
 mod provisioning;
 mod trials;
 mod workloads;

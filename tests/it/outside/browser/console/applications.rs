@@ -32,13 +32,13 @@ pub(super) async fn try_it(walk: &mut ConsoleWalk<'_>) {
     walk.judge("Grafana").await;
     walk.click("Try it").await;
     walk.click("Create a test user").await;
-    walk.judge("Trial of grafana").await;
+    walk.judge("Grafana").await;
     let password = walk.read("#secret").await;
     walk.click("Try it in a new tab").await;
     walk.log_in("test-user@hellojohn.example", &password).await;
     walk.see("It works").await;
     walk.took_at_most(6);
-    walk.judge("Trial of grafana").await;
+    walk.judge("Grafana").await;
 }
 
 pub(super) async fn revert_a_change(walk: &mut ConsoleWalk<'_>, url: &str) {

@@ -15,7 +15,9 @@ pub(super) async fn judge_other_pages(walk: &mut ConsoleWalk<'_>) {
     judge_page(walk, "/logins/connections", "All connections").await;
     judge_page(walk, "/connect/saml", "SAML application").await;
     judge_page(walk, "/connect/workload", "Pod or pipeline").await;
-    judge_page(walk, "/applications/grafana/activity", "Grafana").await;
+    for tab in ["activity", "login", "tokens", "protocol", "exceptions/settings", "preview"] {
+        judge_page(walk, &format!("/applications/grafana/{tab}"), "Grafana").await;
+    }
     judge_page(walk, "/applications", "Applications").await;
     judge_page(walk, "/scopes", "Scopes").await;
     judge_page(walk, "/scopes/email", "email").await;
@@ -47,6 +49,7 @@ pub(super) async fn judge_other_pages(walk: &mut ConsoleWalk<'_>) {
         return row.top + scrollY + 12 * row.height <= 800";
     assert_eq!(walk.browser.run(fits_twelve_rows).await, true);
 
+    walk.renew_login().await;
     judge_page(walk, "/apis/_new", "New API").await;
 
     judge_page(walk, "/webhooks", "Webhooks").await;

@@ -127,7 +127,7 @@ async fn give_access_until_friday(walk: &mut ConsoleWalk<'_>, url: &str) {
 
 async fn list_who_has_access(walk: &mut ConsoleWalk<'_>) {
     walk.open("/tenants/acme/applications/gitea").await;
-    walk.click("Allowed users").await;
+    walk.click("Access").await;
     walk.see("Users who may open it: 1").await;
     let row = walk.read("tbody tr").await;
     assert!(row.contains(CONTRACTOR) && row.contains("developers"), "{row}");
@@ -143,7 +143,7 @@ async fn offboard_and_prove_it(walk: &mut ConsoleWalk<'_>, url: &str) {
     walk.reload_until("Cannot be told: disable the user there").await;
     assert_eq!(walk.read("tbody strong").await, "Gitea");
     walk.judge("Offboarding receipt").await;
-    walk.open("/tenants/acme/applications/gitea/users").await;
+    walk.open("/tenants/acme/applications/gitea/access").await;
     walk.see("Users who may open it: 0").await;
 
     // The receipt is right: Gitea keeps its own session, and only a new login is refused.
