@@ -6,6 +6,7 @@ use hellojohn_http::pages::table::ListLayout;
 use hellojohn_service::{AdminTask, Code, Error};
 use serde_json::json;
 
+use super::api_keys::{switch_api_keys, switches_api_keys, view_api_keys};
 use super::scopes::add_missing_scopes;
 use crate::Shown;
 use crate::forms::editor::Editor;
@@ -53,7 +54,11 @@ pub(crate) async fn edit(visit: Visit) -> Shown {
         .section("api_access", &["allow", "everybody", "agents"]);
     let mut problem = None;
     if visit.is_post() {
-        match Box::pin(save(&visit, &editor, &name)).await {
+        let saved = match stored.filter(|_| switches_api_keys(&visit)) {
+            Some(api) => Box::pin(switch_api_keys(&visit, &entry, api)).await,
+            None => Box::pin(save(&visit, &editor, &name)).await,
+        };
+        match saved {
             Ok(response) => return Ok(response),
             Err(refusal) => problem = Some(refusal),
         }
@@ -61,6 +66,7 @@ pub(crate) async fn edit(visit: Visit) -> Shown {
     let values = json!({
         "form": editor.view(&stored.map(ShownObject), entry.tenant.revision, problem.as_ref()),
         "name": name,
+        "api_keys": stored.map(|api| view_api_keys(&visit, &entry, api)),
         "issuer": visit.app().control_plane.plane().view().issuer_of(&entry),
         "login_rule": stored.map(|api| RuleLine::of_api(&visit, &name, api)),
     });

@@ -33,6 +33,7 @@ const TEMPLATES: &[(&str, &str)] = templates![
     "access_question",
     "access_summary",
     "allowed_applications",
+    "api_keys",
     "api_settings",
     "apis",
     "application",

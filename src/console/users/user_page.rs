@@ -60,6 +60,7 @@ struct UserView<'a> {
     factors: Vec<String>,
     passkeys: Vec<UserPasskey>,
     api_keys: Vec<ApiKeyBody>,
+    offers_api_keys: bool,
     links: Vec<AccountLink>,
     mails: MailList,
     /// `None` in a tenant without terms.
@@ -201,11 +202,8 @@ async fn read_page<'a>(
         visit.read(ListUserConsents::call(id).tenant(slug).query(&active)),
         Box::pin(read_history(visit, id)),
     )?;
-    let api_keys = if offers_api_keys(entry) {
-        visit.read(ListUserApiKeys::call(id).tenant(slug)).await?.items
-    } else {
-        Vec::new()
-    };
+    // Also while no client offers keys, because they work again when one does.
+    let api_keys = visit.read(ListUserApiKeys::call(id).tenant(slug)).await?.items;
     let mails = read_mails(visit, &entry.tenant, id).await?;
     let terms = if entry.tenant.settings.terms.is_some() {
         Some(visit.read(ListUserTerms::call(id).tenant(slug)).await?)
@@ -251,6 +249,7 @@ async fn read_page<'a>(
         factors: factors.methods,
         passkeys: passkeys.items,
         api_keys,
+        offers_api_keys: offers_api_keys(entry),
         links: links.items,
         mails,
         terms,

@@ -51,6 +51,13 @@ pub(super) async fn judge_other_pages(walk: &mut ConsoleWalk<'_>) {
 
     walk.renew_login().await;
     judge_page(walk, "/apis/_new", "New API").await;
+    walk.fill("Name", "orders").await;
+    walk.fill("URL of the API", "https://orders.example").await;
+    walk.click("Create").await;
+    walk.judge("orders").await;
+    walk.click("Switch API keys on").await;
+    walk.see("Users make keys at").await;
+    walk.judge("orders").await;
 
     judge_page(walk, "/webhooks", "Webhooks").await;
     walk.click("New webhook").await;
