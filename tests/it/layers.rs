@@ -30,6 +30,7 @@ const HOMES: &[(&str, &[&str])] = &[
     ("redis", &["src/store/limiter/"]),
     ("object_store", &["src/connectors/outbound/s3/"]),
     ("lettre", &["src/connectors/mail/"]),
+    ("jiff", &["src/domain/values/typed_time"]),
     ("minijinja", &["src/connectors/mail/", "src/http/pages/", "src/console/", "src/http/api/openapi/"]),
 ];
 

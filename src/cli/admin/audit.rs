@@ -3,11 +3,14 @@
 use clap::{Args, ValueEnum};
 use hellojohn_api::ApiCall;
 use hellojohn_api::operations::audit::{AuditItem, AuditListQuery, ListAuditEvents};
+use hellojohn_control::Timestamp;
 use hellojohn_domain::audit::AuditChanges;
+use hellojohn_domain::values::typed_time::{LocalCalendar, TypedTime};
 
 use crate::connection::ApiConnection;
 use crate::context::CommandContext;
 use crate::error::{CommandError, ExitKind};
+use crate::expiry_options::ZoneOption;
 use crate::terminal::{cell, table};
 
 /// How an event ended.
@@ -56,12 +59,14 @@ pub struct ShowAudit {
     /// Only events with this outcome
     #[arg(long, value_name = "OUTCOME")]
     outcome: Option<OutcomeChoice>,
-    /// Only events at or after this time (RFC 3339)
+    /// Only events at or after this time, or since this day
     #[arg(long, value_name = "TIME")]
     from: Option<String>,
-    /// Only events before this time (RFC 3339)
+    /// Only events before this time, or until the end of this day
     #[arg(long, value_name = "TIME")]
     to: Option<String>,
+    #[command(flatten)]
+    zone: ZoneOption,
     /// Number of events on a page
     #[arg(long, value_name = "N", default_value_t = 50, value_parser = clap::value_parser!(u32).range(1..=200))]
     limit: u32,
@@ -74,13 +79,25 @@ pub struct ShowAudit {
 
 impl ShowAudit {
     pub(super) async fn run(&self, context: &mut CommandContext<'_>) -> Result<ExitKind, CommandError> {
-        let answer = self.connection.authorised(context).await?.send(self.call()).await?;
+        let call = self.call(context.clock.now(), |line| context.terminal.note(line));
+        let answer = self.connection.authorised(context).await?.send(call).await?;
         let events = answer.body()?.items;
         context.terminal.show(&answer.json, || event_table(&events))?;
         Ok(ExitKind::Ok)
     }
 
-    fn call(&self) -> ApiCall<ListAuditEvents> {
+    /// `note` tells the user what a day means.
+    fn call(&self, now: Timestamp, mut note: impl FnMut(&str)) -> ApiCall<ListAuditEvents> {
+        let calendar = self.zone.calendar(now);
+        let mut read = |option: &str, text: &str, bound: fn(&LocalCalendar, TypedTime) -> Timestamp| {
+            // The API takes RFC 3339, and refuses what is no day either.
+            let (Err(_), Ok(typed)) = (text.parse::<Timestamp>(), text.parse::<TypedTime>()) else {
+                return text.to_owned();
+            };
+            let moment = bound(&calendar, typed);
+            note(&format!("{option} means {}", calendar.zone.describe(moment)));
+            moment.to_string()
+        };
         let outcome = self.outcome.map(|outcome| match outcome {
             OutcomeChoice::Ok => "ok",
             OutcomeChoice::Refused => "refused",
@@ -95,8 +112,8 @@ impl ShowAudit {
             action: self.action.clone(),
             target: self.target.clone(),
             changed: self.changed.clone(),
-            from: self.from.clone(),
-            to: self.to.clone(),
+            from: self.from.as_deref().map(|text| read("--from", text, LocalCalendar::period_start)),
+            to: self.to.as_deref().map(|text| read("--to", text, LocalCalendar::period_end)),
             ..AuditListQuery::default()
         };
         ListAuditEvents::call()
@@ -165,11 +182,20 @@ mod tests {
     }
 
     fn parameters(args: &[&str]) -> Vec<String> {
-        let call = AuditLine::try_parse_from([&["audit"], args].concat()).unwrap().audit.call();
+        let line = AuditLine::try_parse_from([&["audit"], args].concat()).unwrap();
+        let call = line.audit.call(Timestamp::default(), |_| {});
         let mut parameters: Vec<_> =
             call.untyped.target.split(['?', '&']).skip(1).map(str::to_owned).collect();
         parameters.sort();
         parameters
+    }
+
+    #[test]
+    fn a_day_counts_in_full_in_its_zone() {
+        assert_eq!(
+            parameters(&["--from", "2026-01-01", "--to", "2026-01-01", "--zone", "Europe/Madrid"]),
+            ["from=2025-12-31T23%3A00%3A00.000Z", "limit=50", "to=2026-01-01T23%3A00%3A00.000Z"]
+        );
     }
 
     #[test]

@@ -187,7 +187,7 @@ impl GroupsCommand {
                 context.terminal.show(&json!({ "items": list.json }), || member_table(&members))?;
             }
             Self::Add(AddGroupMembersArgs { expiry, members }) => {
-                members.change(true, expiry.resolve(context.clock.now()), context).await?;
+                members.change(true, expiry.resolve(context), context).await?;
             }
             Self::Remove(members) => members.change(false, None, context).await?,
         }

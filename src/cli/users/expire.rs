@@ -17,7 +17,7 @@ use crate::user_argument::UserArgument;
 /// The account is disabled at that time. A new expiry does not enable an account that is disabled.
 #[derive(Debug, Args)]
 #[command(after_long_help = "Examples:
-  hellojohn users expire --tenant acme ann@example.com --until 2027-03-31
+  hellojohn users expire --tenant acme ann@example.com --until 2027-03-31 --zone Europe/Madrid
   hellojohn users expire --tenant acme ann@example.com --for 90d
   hellojohn users expire --tenant acme ann@example.com --never")]
 pub struct ExpireUserArgs {
@@ -39,7 +39,7 @@ pub struct ExpireUserArgs {
 impl ExpireUserArgs {
     pub(super) async fn run(&self, context: &mut CommandContext<'_>) -> Result<ExitKind, CommandError> {
         let Self { user, expiry, never, tenant, connection } = self;
-        let expires_at = match expiry.resolve(context.clock.now()) {
+        let expires_at = match expiry.resolve(context) {
             Some(end) => Patch::Set(end),
             None if *never => Patch::Clear,
             None => return Err(CommandError::usage("give --until, --for or --never")),

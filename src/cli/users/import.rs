@@ -21,6 +21,7 @@ use super::sender::{BulkClient, NotSent};
 use crate::connection::ApiConnection;
 use crate::context::CommandContext;
 use crate::error::{CommandError, ExitKind};
+use crate::expiry_options::ZoneOption;
 use crate::runtime::block_on;
 
 /// Most bytes of one batch; half of what a node takes unless HTTP_MAX_BODY_BYTES says otherwise.
@@ -36,7 +37,7 @@ const BUFFER: usize = 256 * 1024;
 /// A user needs email or username. The other fields are id (or sub, a UUID), email_verified, password_hash,
 /// totp_secret (Base32), roles, groups, given_name, family_name, picture, locale, custom (an object), status (active,
 /// disabled, locked) and created_at. The groups must exist. In CSV, a column can also be named after a declared
-/// attribute, or custom.NAME.
+/// attribute, or custom.NAME. A day in expires_at or roles_expire_at lasts until its end, in the zone of --zone.
 /// The user's next login replaces the imported password hash.
 ///
 /// Existing users stay unchanged, so you can run the command again, for example after an interruption. A line that
@@ -78,6 +79,8 @@ pub struct Import {
     /// Let the tenant's password hook check the passwords of the users without a hash
     #[arg(long)]
     password_hook: bool,
+    #[command(flatten)]
+    zone: ZoneOption,
     #[command(flatten)]
     connection: ApiConnection,
 }
@@ -131,7 +134,8 @@ impl Import {
     pub fn run(&self, context: &mut CommandContext<'_>) -> Result<ExitKind, CommandError> {
         block_on(async {
             let (source, bytes) = self.open()?;
-            let columns = Columns::new(self.map.clone(), self.firebase()?, context.clock.now());
+            let mut columns = Columns::new(self.map.clone(), self.firebase()?, context.clock.now());
+            columns.zone = self.zone.zone.clone().unwrap_or_default();
             let mut records = UserRecords::open(source, columns).map_err(|error| {
                 CommandError::usage(format!("cannot import {}", self.file.display()))
                     .because(error.to_string())

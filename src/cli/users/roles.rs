@@ -41,7 +41,7 @@ pub struct UserRolesArgs {
 impl UserRolesArgs {
     pub(super) async fn run(&self, context: &mut CommandContext<'_>) -> Result<ExitKind, CommandError> {
         let Self { user, add, remove, expiry, tenant, connection } = self;
-        let until = expiry.resolve(context.clock.now());
+        let until = expiry.resolve(context);
         if until.is_some() && add.is_empty() {
             return Err(CommandError::usage(
                 "--until and --for apply to the roles of --add; name at least one",

@@ -9,6 +9,7 @@ use hellojohn_api::operations::audit::{AuditItem, AuditListQuery, ListAuditEvent
 use hellojohn_api::page::{DEFAULT_LIMIT, MAX_LIMIT};
 use hellojohn_control::Slug;
 use hellojohn_domain::values::spreadsheet::{csv_head, csv_line};
+use hellojohn_domain::values::typed_time::LocalCalendar;
 use hellojohn_service::{AdminTask, Code, Error};
 use serde::Serialize;
 use serde_json::{Value, json};
@@ -153,11 +154,10 @@ async fn read_page(visit: &Visit, cursor: &str) -> Result<EventList, ApiProblem>
 }
 
 fn query_of(visit: &Visit) -> Result<AuditListQuery, Error> {
-    let [tenant_id, user, client_id, action, outcome, reason, routine, actor, target, from, to, changed] =
+    let [tenant_id, user, client_id, action, outcome, reason, routine, actor, target, _, _, changed] =
         FILTERS.map(|name| visit.given(name));
-    // A browser's field for a time has no zone, and no seconds. Its label says UTC.
-    let complete = |time: String| if time.len() == "2026-01-31T08:00".len() { time + ":00Z" } else { time };
-    let (from, to) = (from.map(complete), to.map(complete));
+    let from = visit.read_day_filter("from", LocalCalendar::period_start);
+    let to = visit.read_day_filter("to", LocalCalendar::period_end);
     let Ok(routine) = routine.map(|text| text.parse()).transpose() else {
         visit.rights().check_task(AdminTask::Read)?;
         return Err(Error::bad_input(Code::InvalidParameter, "routine must be true or false"));

@@ -103,7 +103,7 @@ struct EditedField {
 impl<'a> Editor<'a> {
     /// A form without any section.
     pub(crate) fn new(visit: &'a Visit, fields: &'static DocumentFields) -> Self {
-        let mut posted = PostedForm::default();
+        let mut posted = PostedForm::new(visit.calendar());
         for (name, text) in visit.posted() {
             posted.add(name, text);
         }

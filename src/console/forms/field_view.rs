@@ -8,7 +8,7 @@ use serde::Serialize;
 use serde_json::Value;
 
 use super::fields::{FormControl, FormField, UNITS, texts_in};
-use super::form_values::{as_shown, up_to_minutes};
+use super::form_values::as_shown;
 use crate::frame::visit::VisitParts;
 
 /// Long, so that no form is saved without a secret that it shows as kept. The end of the session limits it too.
@@ -101,9 +101,7 @@ impl FieldViewer<'_> {
                 FieldView { kind: "cells", parts: fields.into_iter().map(cell).collect(), ..bare }
             }
             FormControl::Number { unit: Some(unit), .. } => duration(language, *unit, values, bare),
-            FormControl::Time => {
-                FieldView { kind: "time", value: up_to_minutes(&plain(shown)).to_owned(), ..bare }
-            }
+            FormControl::Time => FieldView { kind: "time", value: plain(shown), ..bare },
             _ => self.single(field, values, bare),
         }
     }

@@ -4,15 +4,20 @@ use std::collections::BTreeMap;
 
 use hellojohn_control::documents::WorkloadJwks;
 use hellojohn_crypto::public_key_pem::read_public_key;
+use hellojohn_domain::values::typed_time::{LocalCalendar, TypedTime};
 use serde_json::{Map, Value, json};
 
+use super::day_picker::split_day_and_time;
 use super::fields::{FormControl, FormField, texts_in};
 
-/// The texts of a posted form by the names of their controls.
-#[derive(Default)]
-pub(super) struct PostedForm(BTreeMap<String, Vec<String>>);
+/// The texts of a posted form by the names of their controls, and the calendar of its days.
+pub(super) struct PostedForm(BTreeMap<String, Vec<String>>, LocalCalendar);
 
 impl PostedForm {
+    pub(crate) fn new(calendar: LocalCalendar) -> Self {
+        Self(BTreeMap::new(), calendar)
+    }
+
     pub(crate) fn add(&mut self, name: &str, text: &str) {
         self.0.entry(name.to_owned()).or_default().push(tidy(text));
     }
@@ -44,9 +49,18 @@ impl PostedForm {
                 let number = text.parse::<u64>().ok().and_then(|count| count.checked_mul(chosen_unit));
                 number.map_or_else(|| json!(text), |number| json!(number / stored_unit))
             }
-            FormControl::Time => json!(whole_minute(text)),
+            FormControl::Time => self.read_expiry(text, was),
             _ => json!(text),
         }
+    }
+
+    /// The picker shows no seconds, so one that is untouched keeps its moment.
+    fn read_expiry(&self, text: &str, was: &Value) -> Value {
+        let split = |text: &str| split_day_and_time(text, &self.1.zone);
+        if was.as_str().map(split) == Some(split(text)) {
+            return was.clone();
+        }
+        text.parse::<TypedTime>().map_or_else(|_| json!(text), |typed| json!(self.1.expiry(typed)))
     }
 
     fn read_list(&self, name: &str, was: &Value) -> Value {
@@ -111,7 +125,6 @@ pub(super) fn as_shown(field: &FormField, stored: &Value, default: &Value) -> Va
         (FormControl::Object(fields), _) => {
             object_of(fields, |of| as_shown(of, of.stored(stored), &of.default))
         }
-        (FormControl::Time, Value::String(time)) => json!(whole_minute(time)),
         (_, Value::String(text)) => json!(Some(tidy(text)).filter(|text| !text.is_empty())),
         (_, Value::Null) if !field.choices.is_empty() => field.default.clone(),
         _ => stored.clone(),
@@ -131,15 +144,6 @@ fn object_of(fields: &[FormField], value_of: impl Fn(&FormField) -> Value) -> Va
 /// Browsers send every line end as CR LF.
 fn tidy(text: &str) -> String {
     text.trim().replace("\r\n", "\n").replace('\r', "\n")
-}
-
-/// A time as `datetime-local` has it.
-pub(super) fn up_to_minutes(time: &str) -> &str {
-    time.get(.."2030-01-31T12:00".len()).unwrap_or(time)
-}
-
-fn whole_minute(time: &str) -> String {
-    format!("{}:00Z", up_to_minutes(time))
 }
 
 /// The merge patch (RFC 7396) that makes `new` of `old`; `None` if they are equal.
@@ -176,7 +180,7 @@ mod tests {
     proptest! {
         #[test]
         fn the_patch_of_edited_rows_gives_what_was_typed(old in maps_of_maps(), new in maps_of_maps()) {
-            let mut form = PostedForm::default();
+            let mut form = PostedForm::new(LocalCalendar::default());
             for (row, (scope, claims)) in new.iter().enumerate() {
                 form.add(&format!("map.{row}.key"), scope);
                 for (inner, (claim, source)) in claims.iter().enumerate() {
@@ -194,7 +198,7 @@ mod tests {
 
         #[test]
         fn a_list_is_read_as_it_was_shown(list in prop::collection::vec("[!-~]{1,12}", 0..5), end in "\r?\n{1,2} ?") {
-            let mut form = PostedForm::default();
+            let mut form = PostedForm::new(LocalCalendar::default());
             form.add("list", &list.join(&end));
             prop_assert_eq!(form.read_list("list", &Value::Null), json!(list));
         }

@@ -20,6 +20,7 @@ use super::icons::icon;
 use super::side_bar::SideBar;
 use super::visit::VisitParts;
 use crate::Shown;
+use crate::forms::day_picker::split_day_and_time;
 
 /// The beginning of the names of the console's texts. Templates leave it out.
 const TEXT_PREFIX: &str = "console_";
@@ -68,6 +69,7 @@ const TEMPLATES: &[(&str, &str)] = templates![
     "connection_status",
     "connection_token",
     "connections",
+    "day_picker",
     "debug_mails",
     "disable_users",
     "domain",
@@ -166,6 +168,9 @@ static ENVIRONMENT: LazyLock<Environment<'static>> = LazyLock::new(|| {
     environment.add_filter("url", |text: String| segment(&text));
     environment.add_filter("grouped", texts::group_digits);
     environment.add_filter("when", time_element);
+    environment.add_filter("day_and_time", |text: String, zone: String| {
+        minijinja::Value::from_iter(split_day_and_time(&text, &zone.parse().unwrap_or_default()))
+    });
     environment.add_function("icon", icon);
     environment.set_formatter(
         |out, state, value| if value.is_none() { Ok(()) } else { escape_formatter(out, state, value) },
@@ -269,6 +274,7 @@ impl VisitParts {
         });
         json!({
             "lang": language.tag(),
+            "day_zone": self.calendar().zone.to_string(),
             "switch": switch.collect::<Vec<_>>(),
             "path": self.parts.uri.path(),
             "slug": if self.slug.is_empty() { rights.own_tenant().map_or("", |own| own.as_str()) } else { &self.slug },

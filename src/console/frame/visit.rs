@@ -30,6 +30,7 @@ use url::form_urlencoded;
 
 use super::api::ApiProblem;
 use crate::forms::access_question::AccessQuestion;
+use crate::forms::day_picker::join_days_and_times;
 use crate::forms::form;
 use crate::users::list::FILTERS;
 use crate::{ConsoleState, Shown};
@@ -147,6 +148,7 @@ pub(crate) async fn answer(
             || PAGE_PARAMETERS.contains(&name.as_str())
             || FILTERS.contains(&name.as_str())
     }));
+    join_days_and_times(&mut values);
     let (slug, id) = (named("slug"), named("id"));
     let mut visit = VisitParts {
         state,

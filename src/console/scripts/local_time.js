@@ -13,3 +13,11 @@ const localize = () => {
 };
 localize();
 new MutationObserver(localize).observe(document.body, { childList: true, subtree: true });
+
+// The server reads days in the zone of this cookie. A page that was asked for without it still names another zone.
+const { timeZone = "UTC" } = dayOnly.resolvedOptions();
+const zoneCookie = `hj_console_zone=${timeZone}`;
+if (!document.cookie.split("; ").includes(zoneCookie)) {
+  for (const name of document.querySelectorAll("[data-zone]")) name.textContent = timeZone;
+}
+document.cookie = `${zoneCookie}; Path=/; Max-Age=31536000; SameSite=Lax${location.protocol === "https:" ? "; Secure" : ""}`;

@@ -21,8 +21,8 @@ use serde_json::{Value, json};
 
 use crate::Shown;
 use crate::audit::names::client_label;
+use crate::forms::day_picker::read_expiry;
 use crate::forms::editor::{Editor, FormView};
-use crate::forms::expiry_field::read_expiry;
 use crate::forms::fields::GROUP;
 use crate::frame::api::{ApiProblem, ApiReply, segment};
 use crate::frame::visit::{Visit, VisitParts, go_to};

@@ -41,6 +41,7 @@ pub(crate) async fn import(visit: Visit) -> Shown {
 async fn run(visit: &Visit) -> Result<Value, ApiProblem> {
     let (file, entry) = (file_of(visit.value("file")), visit.tenant_entry().await?);
     let mut columns = Columns::new(Vec::new(), None, visit.app().clock.now());
+    columns.zone = visit.calendar().zone;
     columns.attributes = entry
         .tenant
         .settings

@@ -11,6 +11,7 @@ use hellojohn_api::operations::users::{
 use hellojohn_control::documents::{Patch, SourceKind, source_name};
 use hellojohn_domain::accounts::user::{UserId, UserStatus};
 use hellojohn_domain::accounts::user_origin::UserOrigin;
+use hellojohn_domain::values::typed_time::LocalCalendar;
 use hellojohn_service::{AdminTask, Code, Error};
 use serde::Serialize;
 use serde_json::{Value, json};
@@ -141,10 +142,8 @@ async fn find_users(visit: &Visit, q: &mut String) -> Result<UserSearchPage, Api
 
 /// The form has days where the API takes times, offers "invited" as a status, and has one field for text and domain.
 fn filter_of(visit: &Visit, text: &str) -> UserFilter {
-    let [_, mut status, role, source, origin, mfa, after, before, sort] =
-        FILTERS.map(|name| visit.given(name));
+    let [_, mut status, role, source, origin, mfa, _, _, sort] = FILTERS.map(|name| visit.given(name));
     let mut q = Some(text.to_owned()).filter(|text| !text.is_empty());
-    let start_of = |day: String| day + "T00:00:00Z";
     UserFilter {
         domain: q.take_if(|text| text.starts_with('@')),
         q,
@@ -154,8 +153,8 @@ fn filter_of(visit: &Visit, text: &str) -> UserFilter {
         source,
         origin,
         mfa,
-        last_login_after: after.map(start_of),
-        last_login_before: before.map(start_of),
+        last_login_after: visit.read_day_filter("last_login_after", LocalCalendar::period_start),
+        last_login_before: visit.read_day_filter("last_login_before", LocalCalendar::period_start),
         sort,
         total: Some(true.to_string()),
         summary: Some(true.to_string()),

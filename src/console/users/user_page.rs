@@ -39,7 +39,7 @@ use crate::applications::access_lists::read_first_applications;
 use crate::audit::events::{EventList, read_events, tell_events};
 use crate::audit::names::name_client;
 use crate::audit::sentences::SentencePart;
-use crate::forms::expiry_field::read_expiry;
+use crate::forms::day_picker::read_expiry;
 use crate::frame::api::{ApiProblem, ApiReply, segment};
 use crate::frame::visit::{Visit, VisitParts, go_to};
 

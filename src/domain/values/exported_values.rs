@@ -72,15 +72,31 @@ pub fn names(value: &Value) -> Option<Vec<String>> {
     }
 }
 
-/// ISO 8601 with or without time, seconds and offset (UTC then), or seconds or milliseconds since 1970. `05/01/2019` is
-/// none: it is January in one country and May in the next.
+/// How much a written time says. What has no offset is kept as if it were in UTC.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum WrittenTime {
+    /// Its midnight.
+    Day(Timestamp),
+    WallClock(Timestamp),
+    Moment(Timestamp),
+}
+
+/// When something has happened. Without an offset it is in UTC. An expiry is read by `DayZone::read_expiry`.
 pub fn time(value: &Value) -> Option<Timestamp> {
+    let (WrittenTime::Day(time) | WrittenTime::WallClock(time) | WrittenTime::Moment(time)) =
+        written_time(value)?;
+    Some(time)
+}
+
+/// ISO 8601 with or without time, seconds and offset, or seconds or milliseconds since 1970. `05/01/2019` is none: it is
+/// January in one country and May in the next.
+pub(super) fn written_time(value: &Value) -> Option<WrittenTime> {
     let text = plain(value);
     let whole = text.split_once('.').map_or(text.as_str(), |(whole, _)| whole);
     if text.bytes().all(|byte| byte.is_ascii_digit() || byte == b'.') {
         return match whole.len() {
-            9 | 10 => whole.parse().ok().map(Timestamp::from_secs),
-            12 | 13 => whole.parse().ok().map(Timestamp::from_millis),
+            9 | 10 => whole.parse().ok().map(Timestamp::from_secs).map(WrittenTime::Moment),
+            12 | 13 => whole.parse().ok().map(Timestamp::from_millis).map(WrittenTime::Moment),
             _ => None,
         };
     }
@@ -89,6 +105,11 @@ pub fn time(value: &Value) -> Option<Timestamp> {
     let rest = rest.trim_start_matches(['T', 't', ' ']);
     let (clock, zone) =
         rest.split_at(rest.find(|c: char| !c.is_ascii_digit() && c != ':' && c != '.').unwrap_or(rest.len()));
+    let form: fn(Timestamp) -> WrittenTime = match (clock, zone.trim()) {
+        ("", "") => WrittenTime::Day,
+        (_, "") => WrittenTime::WallClock,
+        _ => WrittenTime::Moment,
+    };
     let clock = match clock.len() {
         0 => "00:00:00".to_owned(),
         5 => format!("{clock}:00"),
@@ -102,7 +123,7 @@ pub fn time(value: &Value) -> Option<Timestamp> {
         }
         zone => zone.to_owned(),
     };
-    serde_json::from_value(format!("{date}T{clock}{zone}").into()).ok()
+    serde_json::from_value(format!("{date}T{clock}{zone}").into()).ok().map(form)
 }
 
 fn plain(value: &Value) -> String {

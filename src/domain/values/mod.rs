@@ -11,3 +11,4 @@ pub mod pem_blocks;
 pub mod spreadsheet;
 pub(crate) mod stable_names;
 pub mod suggest;
+pub mod typed_time;

@@ -7,6 +7,7 @@ use hellojohn_control::Timestamp;
 use hellojohn_domain::accounts::user::UserStatus;
 use hellojohn_domain::roles::expiry::earlier_expiry;
 use hellojohn_domain::values::exported_values::{ZERO_DATE, flag, names, status, time};
+use hellojohn_domain::values::typed_time::DayZone;
 use serde_json::{Map, Value, json};
 
 use super::cells::{Cells, is_blank};
@@ -79,6 +80,7 @@ pub(super) fn derive_status(
     cells: &mut Cells,
     account: &mut Map<String, Value>,
     is_chosen: bool,
+    zone: &DayZone,
     now: Timestamp,
 ) {
     let read = |word: &Value| word.as_str().and_then(status);
@@ -93,7 +95,7 @@ pub(super) fn derive_status(
         | cells.any(STATUS_WORDS, is_closed)
         | cells.any(OPEN_IF_TRUE, |on| flag(on) != Some(true))
         | cells.any(OPEN_IF_FALSE, |off| flag(off) != Some(false))
-        | cells.any(CLOSED_UNTIL, |end| is_date(end) && time(end).is_none_or(|end| end > now))
+        | cells.any(CLOSED_UNTIL, |end| is_date(end) && zone.read_expiry(end).is_none_or(|end| end > now))
         | cells.any(CLOSED_SINCE, is_date)
         | cells
             .any(&["useraccountcontrol"], |bits| number(bits).is_none_or(|bits| bits & ACCOUNT_DISABLE != 0));

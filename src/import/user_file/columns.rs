@@ -7,10 +7,12 @@ use hellojohn_control::Timestamp;
 use hellojohn_control::documents::AttributeKind;
 use hellojohn_crypto::password::FirebaseProject;
 use hellojohn_domain::values::exported_values::{self, time};
+use hellojohn_domain::values::typed_time::DayZone;
 use serde_json::{Map, Value};
 use uuid::Uuid;
 
 use super::cells::{Cells, is_blank, simplified};
+use super::expiries::resolve_expiries;
 use super::{closed, keycloak};
 
 /// Our members, each with the names that it has elsewhere: in lower case, letters and digits only, the best first.
@@ -44,7 +46,7 @@ const MEMBERS: [(&str, &[&str]); 23] = [
 ];
 
 /// Members that only an export of Firebase, Keycloak, Auth0, Supabase or WordPress has. A file of JSON without one is
-/// in our form, and goes to the server as it is.
+/// in our form, and goes to the server with only its expiries resolved.
 const MARKS: [&str; 12] = [
     "localId",
     "credentials",
@@ -94,6 +96,8 @@ pub struct Columns {
     now: Timestamp,
     /// Whether a record had one of the [`MARKS`].
     is_export: bool,
+    /// The zone of the expiries that name none.
+    pub zone: DayZone,
     /// The attributes that the tenant declares. A column of CSV can be named after one.
     pub attributes: BTreeMap<String, AttributeKind>,
     /// Names of the first columns that had a value and are no member, for the operator.
@@ -112,6 +116,7 @@ impl Columns {
             firebase,
             now,
             is_export: false,
+            zone: DayZone::default(),
             attributes: BTreeMap::new(),
             left_out: BTreeSet::new(),
         }
@@ -153,7 +158,11 @@ impl Columns {
         let is_foreign = is_row || self.is_export || !self.choices.is_empty();
         let mut cells = match record {
             Value::Object(record) if is_foreign => Cells(record),
-            ours => return Ok(ours),
+            Value::Object(mut ours) => {
+                resolve_expiries(&mut ours, &self.zone);
+                return Ok(ours.into());
+            }
+            other => return Ok(other),
         };
         closed::prepare(&mut cells, is_row);
         cells.0.retain(|_, value| !is_blank(value));
@@ -184,7 +193,8 @@ impl Columns {
             custom.insert("former_id".to_owned(), id.get("$oid").cloned().unwrap_or(id));
         }
         derive_members(&mut cells, &mut account);
-        closed::derive_status(&mut cells, &mut account, self.is_chosen("status"), self.now);
+        resolve_expiries(&mut account, &self.zone);
+        closed::derive_status(&mut cells, &mut account, self.is_chosen("status"), &self.zone, self.now);
         closed::derive_expiry(&mut cells, &mut account, self.is_left_out("expires_at"), self.now);
         if !self.is_left_out("totp_secret")
             && let Some(secret) = totp_secret_of(&mut cells)
@@ -312,6 +322,21 @@ mod tests {
     }
 
     #[test]
+    fn a_day_in_a_file_ends_in_the_chosen_zone() {
+        let (end, ends) = ("2027-03-31T14:59:59.000Z", json!({"staff": "2027-03-31"}));
+        for (ends, is_row) in [(json!(ends.to_string()), true), (ends, false)] {
+            let mut columns = Columns::new(Vec::new(), None, Timestamp::default());
+            columns.zone = "Asia/Tokyo".parse().unwrap();
+            let record =
+                json!({"email": "ann@example.com", "expires_at": "2027-03-31", "roles_expire_at": ends});
+            let read = columns.account_of(record, is_row).unwrap();
+            assert_eq!((&read["expires_at"], &read["roles_expire_at"]["staff"]), (&json!(end), &json!(end)));
+        }
+        // The clock stands at 08:00 of that day.
+        assert_eq!(account(&[], json!({"banned_until": "2027-01-15"}))["status"], "disabled");
+    }
+
+    #[test]
     fn whoever_could_not_log_in_there_cannot_here() {
         for (row, is_closed) in [
             (json!({"accountEnabled": "False"}), true),
@@ -356,7 +381,10 @@ mod tests {
             (json!({"accountExpires": ticks, "AccountExpirationDate": "2031-01-01"}), &end),
             (json!({"accountExpires": ticks, "expires_at": "2031-01-01"}), &end),
             (json!({"accountExpires": ticks, "expires_at": "0000-00-00"}), &end),
-            (json!({"accountExpires": ticks, "expires_at": "2029-01-01"}), &json!("2029-01-01")),
+            (
+                json!({"accountExpires": ticks, "expires_at": "2029-01-01"}),
+                &json!("2029-01-01T23:59:59.000Z"),
+            ),
             (json!({"accountExpires": ticks, "expires_at": "soon"}), &json!("soon")),
             (json!({"accountExpires": "9223372036854775807"}), &Value::Null),
             (json!({"accountExpires": 0}), &Value::Null),

@@ -6,6 +6,7 @@ mod closed;
 mod columns;
 mod csv_header;
 mod dry_run;
+mod expiries;
 mod json_records;
 mod keycloak;
 mod lines;

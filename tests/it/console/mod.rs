@@ -9,6 +9,7 @@ mod cluster;
 mod connections;
 mod controls;
 mod crawl;
+mod days;
 mod debug_mails;
 mod documents;
 mod domain;

@@ -132,6 +132,11 @@ impl Browser {
         self.devtools("Emulation.setScriptExecutionDisabled", json!({"value": true})).await;
     }
 
+    /// Sets the time zone by its IANA name. An empty name gives that of the machine.
+    pub(crate) async fn set_zone(&self, zone: &str) {
+        self.devtools("Emulation.setTimezoneOverride", json!({"timezoneId": zone})).await;
+    }
+
     /// Sets the window's width and the preferred colour scheme.
     pub(crate) async fn look(&self, width: u32, scheme: &str) {
         let size = json!({"width": width, "height": 700, "deviceScaleFactor": 1, "mobile": false});

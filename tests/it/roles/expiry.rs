@@ -212,6 +212,40 @@ async fn the_command_line_sets_and_shows_an_expiry() {
 }
 
 #[tokio::test]
+async fn a_day_means_the_same_in_an_import_and_on_the_command_line() {
+    let world = World::new().await;
+    world.wait_for_newest_format().await;
+    let bearer = world.admin().await;
+    let (url, _) = serve(world.router.clone(), &[]).await;
+    let (directory, env) = (tempfile::tempdir().unwrap(), [("HELLOJOHN_BEARER", bearer.as_str())]);
+    let run = async |command: &str| {
+        let done =
+            ran_with(&url, directory.path(), &format!("hellojohn {command} --tenant acme"), &env).await;
+        assert_eq!(done.code, 0, "{command}: {} {}", done.out, done.err);
+        done.err
+    };
+    let expiry_of = async |email: &str| {
+        world.on_user("GET", &world.id_of(email).await, "").await.json()["user"]["expires_at"].clone()
+    };
+    for (email, zone, end) in
+        [(ANN, "UTC", "2090-01-31T23:59:59.000Z"), (ADA, "Asia/Tokyo", "2090-01-31T14:59:59.000Z")]
+    {
+        std::fs::write(directory.path().join("users.csv"), format!("email,expires_at\n{email},2090-01-31\n"))
+            .unwrap();
+        run(&format!("users import {} --zone {zone}", directory.path().join("users.csv").display())).await;
+        assert_eq!(expiry_of(email).await, end);
+        run(&format!("users expire {email} --never")).await;
+        let noted = run(&format!("users expire {email} --until 2090-01-31 --zone {zone}")).await;
+        assert!(noted.contains(&format!("tuesday 2090-01-31 23:59:59 {zone}")), "{noted}");
+        assert_eq!(expiry_of(email).await, end);
+    }
+    let line = json!({"email": "cy@example.com", "expires_at": "2090-01-31"});
+    world.ask("POST", "/v1/admin/users/import", &bearer, json!({"tenant_id": "acme", "users": [line]})).await;
+    assert_eq!(expiry_of("cy@example.com").await, "2090-01-31T23:59:59.000Z");
+    world.end().await;
+}
+
+#[tokio::test]
 async fn an_administrator_removes_neither_of_their_two_expiries() {
     let world = World::with_apps().await;
     let (ann, ada) = (world.make_user(ANN, true).await, world.make_user(ADA, true).await);

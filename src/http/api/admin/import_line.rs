@@ -6,6 +6,7 @@ use hellojohn_control::Timestamp;
 use hellojohn_crypto::secret::SecretString;
 use hellojohn_domain::accounts::user::UserStatus;
 use hellojohn_domain::roles::role::Role;
+use hellojohn_domain::values::typed_time::DayZone;
 use hellojohn_domain::values::{exported_values, pasted};
 use hellojohn_service::FieldError;
 use hellojohn_service::users::{ImportLine, ImportedAccess, SubmittedLine};
@@ -39,10 +40,8 @@ pub(super) fn read(line: Value) -> SubmittedLine {
     }
     let uuid = |id: &Value| Uuid::parse_str(pasted::trim(id.as_str()?)).ok();
     let status = |status: &Value| exported_values::status(pasted::trim(status.as_str()?));
-    let optional_time = |at: &Value| match at.as_str() {
-        Some(text) if text.starts_with(exported_values::ZERO_DATE) => Some(None),
-        _ => exported_values::time(at).map(Some),
-    };
+    let optional_time = |at: &Value| unless_zero_date(at, exported_values::time);
+    let optional_expiry = |end: &Value| unless_zero_date(end, expiry);
     let mut line = ImportLine {
         email,
         username,
@@ -57,7 +56,7 @@ pub(super) fn read(line: Value) -> SubmittedLine {
                 )
                 .unwrap_or_default(),
             expires_at: members
-                .take(("expires_at", "expiresAt"), optional_time, ("invalid", Timestamp::FORM))
+                .take(("expires_at", "expiresAt"), optional_expiry, ("invalid", Timestamp::FORM))
                 .flatten(),
             skip_default_groups: members.flag("skip_default_groups", "skipDefaultGroups"),
             must_confirm_email: members.flag("must_confirm_email", "mustConfirmEmail"),
@@ -123,11 +122,21 @@ fn object(value: &Value) -> Option<Map<String, Value>> {
     value.as_str().map_or_else(|| value.as_object().cloned(), |text| serde_json::from_str(text).ok())
 }
 
+/// `Some(None)` for a value that says that there is no date.
+fn unless_zero_date(value: &Value, read: fn(&Value) -> Option<Timestamp>) -> Option<Option<Timestamp>> {
+    match value.as_str() {
+        Some(text) if text.starts_with(exported_values::ZERO_DATE) => Some(None),
+        _ => read(value).map(Some),
+    }
+}
+
+/// In UTC. The command line and the console send moments, because they know the administrator's zone.
+fn expiry(value: &Value) -> Option<Timestamp> {
+    DayZone::default().read_expiry(value)
+}
+
 fn role_expiries(value: &Value) -> Option<BTreeMap<Role, Timestamp>> {
-    object(value)?
-        .iter()
-        .map(|(name, end)| Some((Role::parse(name).ok()?, exported_values::time(end)?)))
-        .collect()
+    object(value)?.iter().map(|(name, end)| Some((Role::parse(name).ok()?, expiry(end)?))).collect()
 }
 
 impl Members {

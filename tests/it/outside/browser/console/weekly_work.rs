@@ -107,17 +107,23 @@ async fn find_as_support_why_a_login_failed(walk: &mut ConsoleWalk<'_>, url: &st
 }
 
 async fn give_access_until_friday(walk: &mut ConsoleWalk<'_>, url: &str) {
-    const EXPIRY: &str = "return new Date(document.querySelector('.tag time').dateTime).toUTCString()";
+    // The keys that a date field takes depend on the machine's language.
+    const PICK_NEXT_FRIDAY: &str = "const day = new Date(); day.setDate(day.getDate() + 12 - day.getDay());
+        document.getElementById('until').valueAsNumber = Date.UTC(day.getFullYear(), day.getMonth(), day.getDate())";
+    const EXPIRY: &str = "return new Date(document.querySelector('.tag time').dateTime).toString()";
+    walk.browser.set_zone("America/Los_Angeles").await;
     walk.open("/tenants/acme/groups/developers").await;
     walk.fill("Email addresses", CONTRACTOR).await;
-    walk.fill("Until", "Friday").await;
+    walk.see("America/Los_Angeles").await;
+    walk.browser.run(PICK_NEXT_FRIDAY).await;
     walk.click("Add to the group").await;
     walk.see("Your changes are saved").await;
     let expiry = walk.browser.run(EXPIRY).await;
     assert!(
-        expiry.as_str().is_some_and(|time| time.starts_with("Fri,") && time.ends_with("23:59:59 GMT")),
+        expiry.as_str().is_some_and(|time| time.starts_with("Fri ") && time.contains("23:59:59 GMT-0")),
         "{expiry}"
     );
+    walk.browser.set_zone("").await;
 
     open_gitea(walk, url).await;
     walk.log_in(CONTRACTOR, PASSWORD).await;
