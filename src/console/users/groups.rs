@@ -15,6 +15,7 @@ use hellojohn_control::{TenantEntry, field};
 use hellojohn_domain::accounts::email::Email;
 use hellojohn_domain::control_plane::config_warnings::{ConfigWarning, find_warnings};
 use hellojohn_domain::roles::role::Role;
+use hellojohn_domain::values::recipients::parse_recipients;
 use hellojohn_service::{AdminTask, Error, WriteCondition};
 use serde::Serialize;
 use serde_json::{Value, json};
@@ -160,7 +161,7 @@ async fn remove_member(visit: &Visit, user: &str) -> Result<ApiReply, ApiProblem
 /// Adds all users or none, so that a mistyped address is noticed.
 async fn add_pasted(visit: &Visit, pasted: &str) -> Result<ApiReply, ApiProblem> {
     visit.rights().check_task(AdminTask::ManageUsers)?;
-    let (addresses, until) = (split_addresses(pasted), read_expiry(visit, "until")?);
+    let (addresses, until) = (parse_recipients(pasted), read_expiry(visit, "until")?);
     if addresses.len() > MAX_PASTED {
         return Err(Error::invalid_field(
             "emails",
@@ -170,7 +171,8 @@ async fn add_pasted(visit: &Visit, pasted: &str) -> Result<ApiReply, ApiProblem>
         .into());
     }
     let (mut ids, mut unknown) = (BTreeSet::new(), Vec::new());
-    for address in addresses {
+    for recipient in &addresses {
+        let address = recipient.email.as_str();
         if let Some(found) = find_user(visit, address).await? {
             ids.insert(found.id);
         } else {
@@ -183,10 +185,6 @@ async fn add_pasted(visit: &Visit, pasted: &str) -> Result<ApiReply, ApiProblem>
     }
     let change = GroupMemberChange { add: Vec::from_iter(ids), remove: Vec::new(), by_email: true, until };
     change_members(visit, &visit.id, &change).await
-}
-
-pub(super) fn split_addresses(pasted: &str) -> BTreeSet<&str> {
-    pasted.split([',', ';']).flat_map(str::split_whitespace).collect()
 }
 
 /// The user with exactly this email address.

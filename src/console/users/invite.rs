@@ -10,11 +10,12 @@ use hellojohn_control::{ClientId, TenantEntry};
 use hellojohn_domain::accounts::email::Email;
 use hellojohn_domain::accounts::user::UserId;
 use hellojohn_domain::roles::role::Role;
+use hellojohn_domain::values::recipients::{PastedRecipient, parse_recipients};
 use hellojohn_service::{AdminTask, Error};
 use serde::Serialize;
 use serde_json::{Value, json};
 
-use super::groups::{change_members, find_user, split_addresses};
+use super::groups::{change_members, find_user};
 use super::list::UserLine;
 use super::offered_names::OfferedNames;
 use crate::Shown;
@@ -54,15 +55,15 @@ pub(crate) async fn invite(visit: Visit) -> Shown {
     if !visit.is_post() {
         return show(&visit, visit.value("emails"), Vec::new(), None).await;
     }
-    let addresses = split_addresses(visit.value("emails"));
-    if let Err(problem) = check_form(&visit, &addresses).await {
+    let recipients = parse_recipients(visit.value("emails"));
+    if let Err(problem) = check_form(&visit, &recipients).await {
         return show(&visit, visit.value("emails"), Vec::new(), Some(&problem)).await;
     }
     let mut results = Vec::new();
-    for address in addresses {
-        let result = Box::pin(invite_address(&visit, address)).await;
+    for recipient in &recipients {
+        let result = Box::pin(invite_recipient(&visit, recipient)).await;
         results.push((
-            address.to_owned(),
+            recipient.to_string(),
             result.unwrap_or_else(|problem| InvitationResult::Failed(problem.body)),
         ));
     }
@@ -80,8 +81,8 @@ pub(super) async fn invite_selected(visit: &Visit, ids: &[UserId]) -> Shown {
 }
 
 /// Refuses the whole form before any account is made.
-async fn check_form(visit: &Visit, addresses: &BTreeSet<&str>) -> Result<(), ApiProblem> {
-    if !(1..=MAX_AT_ONCE).contains(&addresses.len()) {
+async fn check_form(visit: &Visit, recipients: &[PastedRecipient]) -> Result<(), ApiProblem> {
+    if !(1..=MAX_AT_ONCE).contains(&recipients.len()) {
         return Err(Error::invalid_field(
             "emails",
             "invalid_value",
@@ -89,21 +90,27 @@ async fn check_form(visit: &Visit, addresses: &BTreeSet<&str>) -> Result<(), Api
         )
         .into());
     }
-    for address in addresses {
-        Email::parse(address)
-            .map_err(|why| Error::invalid_field("emails", "invalid_email", format!("{address}: {why}")))?;
+    for PastedRecipient { email, .. } in recipients {
+        Email::parse(email)
+            .map_err(|why| Error::invalid_field("emails", "invalid_email", format!("{email}: {why}")))?;
     }
     // This waits for a group or an application that the visitor has just made.
     visit.tenant_entry().await?;
     visit.check_write(&Value::Null).await
 }
 
-async fn invite_address(visit: &Visit, address: &str) -> Result<InvitationResult, ApiProblem> {
-    let user = match find_user(visit, address).await? {
+/// Only a new account gets the pasted name.
+async fn invite_recipient(
+    visit: &Visit,
+    recipient: &PastedRecipient,
+) -> Result<InvitationResult, ApiProblem> {
+    let user = match find_user(visit, &recipient.email).await? {
         Some(found) => found,
         None => {
             check_groups_of_newcomer(visit).await?;
-            let new = NewUser::new(visit.tenant()?, address.to_owned());
+            let [given_name, family_name] = recipient.split_name();
+            let new =
+                NewUser { given_name, family_name, ..NewUser::new(visit.tenant()?, recipient.email.clone()) };
             visit.read(CreateUser::call().body(&new)).await?.user
         }
     };

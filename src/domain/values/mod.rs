@@ -8,6 +8,7 @@ pub mod merge_patch;
 mod named_schemas;
 pub mod pasted;
 pub mod pem_blocks;
+pub mod recipients;
 pub mod spreadsheet;
 pub(crate) mod stable_names;
 pub mod suggest;

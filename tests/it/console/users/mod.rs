@@ -18,6 +18,20 @@ const USERS: &str = "/tenants/acme/people";
 const INVITE: &str = "/tenants/acme/invite";
 
 #[tokio::test]
+async fn an_invitation_takes_the_recipients_of_a_mail_program() {
+    let world = World::with_console().await;
+    let (mut root, _) = world.in_console("local", ROOT).await;
+    let pasted = r#"Ann Lee <ann@example.com>, "van der Berg, Jan" <jan@example.com>; cy@example.com"#;
+    root.fill_in(INVITE, &[("emails", pasted), ("delivery", "link")]).await.says(200, "Ann Lee &lt;ann@");
+    let named = "SELECT count(*) FROM users WHERE (email, given_name, family_name) IN \
+        (('ann@example.com', 'Ann', 'Lee'), ('jan@example.com', 'Jan', 'van der Berg'))";
+    assert_eq!(world.count(named).await, 2);
+    assert_eq!(world.count("SELECT count(*) FROM users WHERE tenant = 'acme'").await, 3);
+    drop(root);
+    world.end().await;
+}
+
+#[tokio::test]
 async fn several_users_are_invited_and_disabled_at_once() {
     let world = World::with_console().await;
     world.put_tenant("acme", json!({"settings": {"groups": {"staff": {}}}})).await;
