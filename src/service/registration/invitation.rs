@@ -15,6 +15,7 @@ use hellojohn_texts::device;
 use serde_json::{Value, json};
 
 use super::RegistrationService;
+use super::invited_name::is_asked_for_name;
 use super::mailed_token::MailedToken;
 use crate::access::linked_providers;
 use crate::accounts::{FactorChange, FactorChanger};
@@ -34,6 +35,8 @@ pub struct InvitationOffer {
     pub methods: Vec<FirstFactor>,
     /// What the browser needs to create a passkey, if that is among the methods.
     pub passkey_options: Option<Value>,
+    /// Whether the page has fields for the name. A provider knows the name itself.
+    pub asks_name: bool,
 }
 
 impl RegistrationService {
@@ -130,7 +133,8 @@ impl RegistrationService {
             options["authenticatorSelection"] = json!({"residentKey": "required", "requireResidentKey": true, "userVerification": "required"});
             passkey_options = Some(options);
         }
-        Ok(InvitationOffer { methods, passkey_options })
+        let has_form = methods.iter().any(|method| !matches!(method, FirstFactor::Provider(_)));
+        Ok(InvitationOffer { methods, passkey_options, asks_name: has_form && is_asked_for_name(&user) })
     }
 
     /// Uses the link up, adds the passkey, and starts a browser session. A refusal leaves the link valid.

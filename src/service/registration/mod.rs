@@ -10,6 +10,7 @@
 
 mod invitation;
 mod invitation_verdict;
+mod invited_name;
 mod join_login;
 mod join_organization;
 mod mailed_token;

@@ -135,12 +135,49 @@ async fn an_invitation_ends_in_its_application_by_code_provider_or_password() {
 
     world.set(json!({"logins": {"password": false}})).await;
     let (token, mut browser) = (invite_to_app(&mailing, "cy@example.com").await, world.visitor());
-    let (link, fields) =
-        (format!("/reset?token={token}"), [("email", "cy@example.com"), ("do", "mail_code")]);
+    let (link, fields) = (
+        format!("/reset?token={token}"),
+        [("token", token.as_str()), ("given_name", "Cy"), ("do", "mail_code")],
+    );
     let (sent, mail) = Box::pin(mailing.mail_after(browser.use_page(&link, &fields))).await;
     let page = browser.follow(&sent).await;
     let done = browser.submit(&page, &[("code", &mail.unwrap().code())]).await;
     assert_login_starts(&mut browser, &done).await;
+    assert_eq!(world.count("SELECT count(*) FROM users WHERE given_name = 'Cy'").await, 1);
+    mailing.end().await;
+}
+
+#[tokio::test]
+async fn an_invited_user_without_a_name_is_asked_for_one() {
+    const FIELD: &str = "name=\"given_name\"";
+    const NAMED: &str = "SELECT count(*) FROM users WHERE given_name = 'Ada' AND family_name = 'Byron'";
+    let mailing = Mailing::with_ways(json!({})).await;
+    let (world, mut ada) = (&mailing.world, mailing.world.visitor());
+    let token = invite_to_app(&mailing, ADA).await;
+    let page = ada.open(&format!("/reset?token={token}")).await;
+    page.shows(200, FIELD);
+    let fields = |given_name, password| {
+        [
+            ("token", token.as_str()),
+            ("given_name", given_name),
+            ("family_name", "Byron"),
+            ("new_password", password),
+        ]
+    };
+    // A refused password does not lose the name, and the link replaces no name.
+    ada.submit(&page, &fields("Ada", "short")).await;
+    assert!(!ada.open(&format!("/reset?token={token}")).await.text().contains(FIELD));
+    ada.submit(&page, &fields("Eve", "quartz lantern meadow")).await;
+    assert!(ada.is_logged_in("acme").await);
+    assert_eq!(world.count(NAMED).await, 1);
+
+    // The link of a password reset names no user who has logged in.
+    let body = json!({"tenant_id": "acme", "email": ANN});
+    let of_ann = Box::pin(mailing.mail_after(world.post("/v1/auth/forgot", &body))).await.1.unwrap().token();
+    let reset = ada.open(&format!("/reset?token={of_ann}")).await;
+    ada.submit(&reset, &[("token", &of_ann), ("given_name", "Eve"), ("new_password", "short")]).await;
+    assert_eq!(world.count("SELECT count(*) FROM users WHERE given_name = 'Eve'").await, 0);
+    drop(ada);
     mailing.end().await;
 }
 

@@ -19,6 +19,23 @@ use crate::pages::frame::page_request::PageRequest;
 use crate::pages::frame::password_rules::describe_password_rules;
 use crate::pages::login;
 
+/// Stores the name in a form of the invitation. The form's login method then deals with a link that no longer works.
+pub(super) async fn take_name(
+    registration_service: &RegistrationService,
+    requester: &Requester,
+    token: &OpaqueToken,
+    params: &Params,
+) -> Result<()> {
+    let (given_name, family_name) = (params.get("given_name"), params.get("family_name"));
+    if given_name.is_none() && family_name.is_none() {
+        return Ok(());
+    }
+    match registration_service.name_invited_user(requester, token.secret(), given_name, family_name).await {
+        Err(error) if error.code() == Code::InvalidMailToken => Ok(()),
+        stored => stored,
+    }
+}
+
 /// A valid invitation, as one browser sees it.
 pub(super) struct InvitationPage<'a> {
     pub(crate) form_page: FormPage,
@@ -58,7 +75,7 @@ impl<'a> InvitationPage<'a> {
     ) -> Result<Response> {
         let Self { form_page, token, account, action } = self;
         let FormPage { request: visit, tenant } = form_page;
-        let InvitationOffer { methods, passkey_options } = registration_service
+        let InvitationOffer { methods, passkey_options, asks_name } = registration_service
             .invitation_offer(account, &form_page.entry(), visit.form_cookie.cookie())
             .await?;
         let names: Vec<String> = methods.iter().map(|method| method.name().to_owned()).collect();
@@ -73,6 +90,7 @@ impl<'a> InvitationPage<'a> {
             csrf_token => visit.form_cookie.token(visit),
             welcome_to => tenant.client().map_or(tenant.display_name(), |client| client.name.as_str()),
             email => account.email.shown(),
+            asks_name,
             login => visit.link_to("login"),
             by_password => methods.contains(&FirstFactor::Password),
             by_mail => methods.contains(&FirstFactor::MailCode),
@@ -89,6 +107,27 @@ impl<'a> InvitationPage<'a> {
             ..visit.page(Some(tenant), "welcome_title")
         };
         mailed_link::with_form_cookie(visit, page.show("invitation.html", values)?)
+    }
+
+    /// Takes the form that asks for a code by email.
+    pub(super) async fn send_code(
+        &self,
+        login_service: &LoginService,
+        registration_service: &RegistrationService,
+        requester: &Requester,
+        params: &Params,
+    ) -> Result<Response> {
+        let (form_page, email) = (&self.form_page, self.account.email.as_str());
+        let error = match form_page.check(params) {
+            Ok(()) => match login::mail_code::send_code(login_service, requester, form_page, email).await {
+                Ok(next) => return Ok(next),
+                Err(error) => error,
+            },
+            Err(error) => error,
+        };
+        let Some((status, alert)) = form_error(&error) else { return Err(error) };
+        let alert = alert_text(form_page.request.language, alert, Some(&error));
+        self.show(login_service, registration_service, status, &alert).await
     }
 
     /// Takes the form with a new passkey.

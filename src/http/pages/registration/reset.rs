@@ -13,7 +13,7 @@ use hellojohn_service::{Code, FieldError, Payload, Result};
 use hellojohn_texts::text;
 use minijinja::context;
 
-use super::invitation::InvitationPage;
+use super::invitation::{InvitationPage, take_name};
 use super::mailed_link::{self, MailedLinkQuery, invalid_link_page};
 use crate::ApiResult;
 use crate::pages::frame::form_page::FormPage;
@@ -54,8 +54,14 @@ pub(crate) async fn set(
     let Some(token) = mailed_link::parse_token(below.as_ref(), &text_of_token) else {
         return Ok(invalid_link_page(visit, None, NEW)?);
     };
-    if params.get("passkey").is_some() {
+    Box::pin(take_name(&registration_service, &requester, &token, &params)).await?;
+    let wants_code = params.get("do") == Some("mail_code");
+    if wants_code || params.get("passkey").is_some() {
         return Ok(match registration_service.check_reset_token(&requester, &text_of_token).await {
+            Ok(account) if wants_code => {
+                let page = InvitationPage::new(visit, &token, &account)?;
+                Box::pin(page.send_code(&login_service, &registration_service, &requester, &params)).await
+            }
             Ok(account) => {
                 let page = InvitationPage::new(visit, &token, &account)?;
                 Box::pin(page.take_passkey(&login_service, &registration_service, &requester, &params)).await

@@ -21,8 +21,8 @@ for (const form of window.PublicKeyCredential ? all("form[data-passkey]") : []) 
       response[name] = toBase64(told[name]);
     }
     form.elements.passkey.value = JSON.stringify({ id, rawId: toBase64(rawId), response });
-    for (const box of all("input[type=checkbox]:checked")) {
-      form.append(Object.assign(document.createElement("input"), { type: "hidden", name: box.name, value: box.value }));
+    for (const { name, value } of all("input[type=checkbox]:checked, #invitation .pair input")) {
+      form.append(Object.assign(document.createElement("input"), { type: "hidden", name, value }));
     }
     form.submit();
   };
