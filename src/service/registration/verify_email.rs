@@ -1,5 +1,6 @@
 //! Verify an address with the token of a mailed link.
 
+use hellojohn_control::ClientId;
 use hellojohn_crypto::cookie_tokens::CookieTokens;
 use hellojohn_crypto::secret::SecretString;
 
@@ -19,6 +20,8 @@ impl RegistrationService {
     /// verification. The factors stay if `sessions` has a login of the account's creator, who then reads the mailbox.
     /// Without such a login, the account is still cleaned when a company's source takes it over.
     ///
+    /// Returns the client that asked for the mail.
+    ///
     /// # Errors
     /// `invalid_mail_token`, `tenant_suspended`, `too_many_requests`, `storage_unavailable`.
     pub async fn verify_email(
@@ -26,7 +29,7 @@ impl RegistrationService {
         requester: &Requester,
         token: &SecretString,
         sessions: &CookieTokens,
-    ) -> Result<()> {
+    ) -> Result<Option<ClientId>> {
         let work = Box::pin(self.verify_email_by_token(requester, token, sessions));
         self.0.limits.count_guess(LimitedAction::Verify, requester.ip, None, work).await
     }
@@ -36,7 +39,7 @@ impl RegistrationService {
         requester: &Requester,
         token: &SecretString,
         sessions: &CookieTokens,
-    ) -> Result<()> {
+    ) -> Result<Option<ClientId>> {
         let presented = self.parse_mailed_token(token)?;
         let tenant = &presented.entry.tenant;
         let login = match sessions.of(&tenant.slug) {
@@ -45,7 +48,7 @@ impl RegistrationService {
         };
         let mut work = self.0.stores.begin(tenant).await?;
         let confirmed = work.mail_tokens().confirm(&presented.hash, self.0.clock.now()).await?;
-        let user = confirmed.map(|confirmed| confirmed.user);
+        let user = confirmed.as_ref().map(|confirmed| confirmed.user);
         let event = event(requester, &presented, AccountAction::VerifyEmail, user);
         let is_by_creator = match login.filter(|login| Some(login.user.id) == user) {
             Some(login) => is_session_of_creator(&mut work, tenant, &login.user, &login.session.amr).await?,
@@ -64,7 +67,7 @@ impl RegistrationService {
                 } else {
                     work.rollback();
                 }
-                Ok(())
+                Ok(confirmed.client_id)
             }
             Some(confirmed) => {
                 if is_by_creator {
@@ -72,7 +75,8 @@ impl RegistrationService {
                 } else {
                     work.users().doubt_owner(confirmed.user).await?;
                 }
-                self.0.stores.commit_with_audit(work, &[event]).await
+                self.0.stores.commit_with_audit(work, &[event]).await?;
+                Ok(confirmed.client_id)
             }
         }
     }

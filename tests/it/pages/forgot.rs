@@ -118,6 +118,20 @@ async fn a_confirmed_address_leads_on() {
     mailing.end().await;
 }
 
+#[tokio::test]
+async fn an_email_address_that_is_verified_in_another_browser_leads_to_its_application() {
+    let mailing = Mailing::new().await;
+    let world = &mailing.world;
+    world.put_client("acme", "web", json!({"name": "Wiki", "client_uri": "https://wiki.example/home"})).await;
+    world.register("acme", ANN).await;
+    let (token, mut phone) = (mailing.delivered(1).await.remove(0).token(), world.visitor());
+    let page = phone.open(&format!("/verify-email?token={token}")).await;
+    let done = phone.post(&page.action(), &[], &[("token", &token)]).await;
+    assert_eq!(done.link("Go to Wiki"), "https://wiki.example/home");
+    drop(phone);
+    mailing.end().await;
+}
+
 /// The answer does not tell whether the account exists. If it does, the mailed link works.
 #[tokio::test]
 async fn the_forgot_page_mails_a_link_and_reveals_nothing() {

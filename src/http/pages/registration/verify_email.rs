@@ -4,9 +4,9 @@ use axum::extract::State;
 use axum::response::Response;
 use hellojohn_service::Code;
 use hellojohn_service::audit::Requester;
-use hellojohn_service::oauth::Params;
+use hellojohn_service::oauth::{PageTenant, Params};
 use hellojohn_service::registration::RegistrationService;
-use hellojohn_texts::text;
+use hellojohn_texts::{fill, text};
 use minijinja::context;
 
 use super::mailed_link::{self, MailedLinkQuery, invalid_link_page};
@@ -45,15 +45,29 @@ pub(crate) async fn confirm(
         return Ok(invalid_link_page(visit, None, NEW)?);
     };
     let shown = match registration_service.verify_email(&requester, &sent, &visit.sessions()).await {
-        Ok(()) => {
-            let visit = visit.on_kept_way(token.tenant(), None);
+        Ok(client_id) => {
+            let visit = visit.on_kept_way(token.tenant(), client_id.as_ref());
             let (language, hosted) = (visit.language, visit.find_tenant().ok());
-            let onward = text(language, if visit.return_to.is_some() { "go_on" } else { "to_account" });
+            let (link, words) = link_onward(&visit, hosted.as_ref());
             let page = visit.page(hosted.as_ref(), "verify_done_title");
-            page.show_link(text(language, "verify_done_text"), &visit.target(), onward)
+            page.show_link(text(language, "verify_done_text"), &link, &words)
         }
         Err(error) if error.code() == Code::InvalidMailToken => invalid_link_page(visit, Some(&token), NEW),
         Err(error) => Err(error),
     };
     Ok(shown?)
+}
+
+/// The URL and the words of the link: to the login that this browser has begun, else to the application, else to the account.
+fn link_onward(visit: &PageRequest, hosted: Option<&PageTenant>) -> (String, String) {
+    if visit.return_to.is_none()
+        && let Some(hosted) = hosted
+        && let Some(client) = hosted.client().filter(|client| client.enabled)
+        && let Some(url) = visit.oauth.end_of_invitation(hosted)
+    {
+        let words = fill(visit.language, "to_client", &[("client", client.name.as_str())]);
+        return (visit.link_to_application(url), words);
+    }
+    let words = text(visit.language, if visit.return_to.is_some() { "go_on" } else { "to_account" });
+    (visit.target(), words.to_owned())
 }

@@ -69,12 +69,14 @@ pub struct ResetToken {
 }
 
 /// An address that was confirmed with a mailed token.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Confirmed {
     /// The account.
     pub user: UserId,
     /// Whether it was unconfirmed before.
     pub is_news: bool,
+    /// The client that asked for the mail.
+    pub client_id: Option<ClientId>,
 }
 
 /// An invitation starts with these, because the SQL function `mail_urgency` could not tell it from a reset.
@@ -120,13 +122,14 @@ const QUEUE_NOTICE: &str = "WITH logged AS ( \
 
 // Mail programs and users open a link more than once, so repeating it has the same effect.
 const CONFIRM: &str = "WITH account AS ( \
-        SELECT u.id, u.email_verified FROM mail_tokens t JOIN users u ON u.tenant = t.tenant AND u.id = t.user_id \
+        SELECT u.id, u.email_verified, t.client_id FROM mail_tokens t \
+        JOIN users u ON u.tenant = t.tenant AND u.id = t.user_id \
         WHERE t.tenant = $1 AND t.token_hash = $2 AND t.purpose = 'verify' AND t.expires_at > $3 \
             AND u.email_key = t.email_key AND u.status = 'active' FOR NO KEY UPDATE OF u), \
     confirmed AS ( \
         UPDATE users u SET email_verified = true, updated_at = GREATEST($3, u.updated_at + interval '1 millisecond') \
         FROM account WHERE u.tenant = $1 AND u.id = account.id AND NOT account.email_verified) \
-    SELECT id, NOT email_verified AS is_news FROM account";
+    SELECT id, NOT email_verified AS is_news, client_id FROM account";
 
 const FIND_RESET: &str = "SELECT u.id, u.email, u.locale, t.client_id, t.shown_roles, \
     COALESCE(t.invited_until > $3, false) OR t.shown_roles IS NOT NULL AS is_invited, \
@@ -241,8 +244,12 @@ impl MailTokens<'_> {
     ) -> Result<Option<Confirmed>, StoreError> {
         let (connection, tenant, call) = self.0.call("mail_tokens.confirm")?;
         let query = sqlx::query_as(CONFIRM).bind(tenant.as_str()).bind(hash.as_slice()).bind(to_db(now));
-        let row: Option<(Uuid, bool)> = call.run(query.fetch_optional(connection)).await?;
-        Ok(row.map(|(id, is_news)| Confirmed { user: UserId(id), is_news }))
+        let row: Option<(Uuid, bool, Option<String>)> = call.run(query.fetch_optional(connection)).await?;
+        Ok(row.map(|(id, is_news, client_id)| Confirmed {
+            user: UserId(id),
+            is_news,
+            client_id: client_id.and_then(|id| ClientId::parse(&id).ok()),
+        }))
     }
 
     /// The reset token with this hash, if it is valid. It stays valid.
