@@ -4,13 +4,19 @@ use axum::extract::State;
 use axum::http::header::{CONTENT_DISPOSITION, CONTENT_TYPE};
 use axum::response::{IntoResponse as _, Response};
 use hellojohn_service::Error;
+use hellojohn_service::audit::Requester;
 
 use super::account_page::{AccountPage, HOME, account_error};
 use super::overview;
 use crate::ApiResult;
+use crate::server::extract::Extracted;
 use crate::server::state::AppState;
 
-pub(super) async fn download(State(state): State<AppState>, page: AccountPage) -> ApiResult<Response> {
+pub(super) async fn download(
+    State(state): State<AppState>,
+    Extracted(requester): Extracted<Requester>,
+    page: AccountPage,
+) -> ApiResult<Response> {
     match state.own_account.export_own_data(&page.principal()).await {
         Ok(export) => {
             let headers = [
@@ -20,7 +26,7 @@ pub(super) async fn download(State(state): State<AppState>, page: AccountPage) -
             Ok((headers, serde_json::to_vec_pretty(&export).map_err(Error::internal)?).into_response())
         }
         Err(error) => {
-            let (told, values) = (account_error(&error), overview(&state, &page).await?);
+            let (told, values) = (account_error(&error), overview(&state, &requester, &page).await?);
             Ok(page.show_error(HOME, values, error, told)?)
         }
     }

@@ -30,10 +30,11 @@ mod tiles;
 use axum::extract::State;
 use axum::http::header;
 use axum::response::{IntoResponse as _, Response};
+use hellojohn_domain::organizations::OrganizationStatus;
 use hellojohn_service::audit::Requester;
 use hellojohn_service::oauth::Params;
 use hellojohn_service::{Code, Error, Result};
-use hellojohn_texts::text;
+use hellojohn_texts::{fill, list, text};
 use minijinja::{Value, context};
 
 use self::account_page::{AccountPage, HOME, NoAccountPage, account_error};
@@ -81,8 +82,12 @@ pub(super) fn surface() -> Surface<AppState> {
         .form_page(tenant_paths!("/account/delete"), [session; 2], delete::show, delete::submit)
 }
 
-async fn show(State(state): State<AppState>, page: AccountPage) -> ApiResult<Response> {
-    Ok(page.show(HOME, overview(&state, &page).await?)?)
+async fn show(
+    State(state): State<AppState>,
+    Extracted(requester): Extracted<Requester>,
+    page: AccountPage,
+) -> ApiResult<Response> {
+    Ok(page.show(HOME, overview(&state, &requester, &page).await?)?)
 }
 
 async fn submit(
@@ -115,7 +120,7 @@ async fn submit(
         }
         (Ok(()), Some(_) | None) => Err(nothing_to_do()),
     };
-    let values = overview(&state, &page).await?;
+    let values = overview(&state, &requester, &page).await?;
     Ok(match outcome {
         Ok(()) => page.show_done(HOME, values, "verify_sent"),
         Err(error) => {
@@ -126,7 +131,7 @@ async fn submit(
 }
 
 /// The state of the account, for the first page.
-async fn overview(state: &AppState, page: &AccountPage) -> Result<Value> {
+async fn overview(state: &AppState, requester: &Requester, page: &AccountPage) -> Result<Value> {
     let (user, visit) = (&page.login.user, &page.request);
     let status = state.own_account.mfa_status(&page.principal()).await?;
     let has_links = !state.own_account.list_provider_links(&page.principal()).await?.is_empty();
@@ -169,7 +174,9 @@ async fn overview(state: &AppState, page: &AccountPage) -> Result<Value> {
         && state.own_account.confirms_by_code(&page.principal()).await?;
     let (tiles, logo_origins) =
         tiles::describe_tiles(visit, state.own_account.list_tiles(&page.login).await?);
+    let member_of = Box::pin(describe_memberships(state, requester, page)).await?;
     Ok(context! {
+        member_of,
         tiles,
         logo_origins,
         name => user.name(),
@@ -179,6 +186,30 @@ async fn overview(state: &AppState, page: &AccountPage) -> Result<Value> {
         type_code => by_code.then(|| visit.link_to("account/email")),
         pages => pages.collect::<Vec<_>>(),
     })
+}
+
+/// Names the user's active organizations, because an invitation to one ends here.
+async fn describe_memberships(
+    state: &AppState,
+    requester: &Requester,
+    page: &AccountPage,
+) -> Result<Option<String>> {
+    const MOST_NAMED: usize = 3;
+    const MOST_READ: usize = 20;
+    if page.tenant.document().settings.organizations.is_none() {
+        return Ok(None);
+    }
+    let session = state.organizations.member_session_of_browser(requester, &page.login)?;
+    let own = state.organizations.list_own_organizations(&session, None, MOST_READ).await?;
+    let active = own.iter().filter(|one| one.status == OrganizationStatus::Active);
+    let (names, language): (Vec<&str>, _) =
+        (active.map(|one| one.name.as_str()).collect(), page.request.language);
+    let named = match names.len() {
+        0 => return Ok(None),
+        1..=MOST_NAMED => list(language, &names),
+        _ => format!("{}, …", names[..MOST_NAMED].join(", ")),
+    };
+    Ok(Some(fill(language, "own_org_member_of", &[("organizations", named.as_str())])))
 }
 
 /// The last page. It ends the browser's session in this tenant, and may lead to a `next` party of the session.
