@@ -57,6 +57,28 @@ async fn log_in<'a>(world: &'a World, url: &str) -> PageBrowser<'a> {
 }
 
 #[tokio::test]
+async fn password_managers_find_the_account_pages_of_each_host() {
+    const PASSKEYS: &str = "/.well-known/passkey-endpoints";
+    let mailing = with_domains().await;
+    let world = &mailing.world;
+    let mut ann = log_in(world, ACME).await;
+    for url in [ISSUER, ACME] {
+        let sent = ann.open(&format!("{url}/.well-known/change-password")).await.answer;
+        assert_eq!(sent.header("location"), Some(format!("{url}/account/password").as_str()));
+        let page = format!("{url}/account/passkeys");
+        let document = ann.open(&format!("{url}{PASSKEYS}")).await.answer.json();
+        assert_eq!(document, json!({"enroll": page, "manage": page}));
+    }
+    for page in ["password", "passkeys"] {
+        assert_eq!(ann.open(&format!("{ACME}/account/{page}")).await.answer.status, 200, "{page}");
+    }
+    world.put_tenant("initech", json!({"settings": {"publicUrl": "https://id.initech.example"}})).await;
+    assert_eq!(ann.open(&format!("https://id.initech.example{PASSKEYS}")).await.answer.status, 404);
+    drop(ann);
+    mailing.end().await;
+}
+
+#[tokio::test]
 async fn mails_and_passkeys_work_at_each_domain_and_passkeys_hold_it_in_place() {
     let mailing = with_domains().await;
     let (world, mails) = (&mailing.world, mailing.delivered(2).await);

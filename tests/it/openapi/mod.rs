@@ -31,7 +31,7 @@ const PAGES: [&str; 16] = [
     "error",
 ];
 
-/// Whether the document leaves the path out: pages; OAuth, SAML and SCIM, which their standards describe; the
+/// Whether the document leaves the path out: pages and their well-known URLs; OAuth, SAML and SCIM, which their standards describe; the
 /// WebSocket and its script; and the route that stops a test server.
 fn is_left_out(path: &str) -> bool {
     let segments: Vec<&str> = path.split('/').skip(1).collect();
@@ -39,6 +39,7 @@ fn is_left_out(path: &str) -> bool {
         [""] | ["t", _] | ["t", _, "pictures" | "saml" | "scim" | "setup", ..] | ["__dev", "shutdown"] => {
             true
         }
+        [".well-known", "change-password" | "passkey-endpoints"] => true,
         ["v1", "me", "events"] | ["client", "events.js"] => true,
         [page] | ["t", _, page] => PAGES.contains(page),
         ["account", _] | ["t", _, "account", _] | ["t", _, "login", "console"] => true,

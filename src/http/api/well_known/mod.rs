@@ -4,6 +4,8 @@
 //! They are built when the state changes. A node without keys responds with 503, because applications would cache an empty
 //! key set.
 
+mod account_urls;
+
 use std::sync::Arc;
 
 use axum::extract::{FromRequestParts, State};
@@ -39,6 +41,7 @@ pub fn surface() -> Surface<AppState> {
         .serve(GetTenantKeySet, tenant_jwks)
         .serve(GetPaserkSet, global_paserk)
         .serve(GetTenantPaserkSet, tenant_paserk)
+        .merge(account_urls::surface())
 }
 
 /// The state whose keys this node may publish.
