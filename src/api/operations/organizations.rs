@@ -213,7 +213,8 @@ pub struct NewOrganization {
     /// The name that users see.
     #[schemars(length(max = 200), extend("example" = "Initech"))]
     pub name: String,
-    /// The `org_name` of tokens. It cannot be changed later. Default: derived from the name.
+    /// The `org_name` of tokens. It cannot be changed later. Default: derived from the name, or made up for a name
+    /// without a Latin letter or a digit.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "Option<String>", extend("pattern" = Slug::GRAMMAR, "example" = "initech"))]
     pub slug: Option<Slug>,

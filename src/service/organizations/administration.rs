@@ -23,6 +23,7 @@ use hellojohn_store::pg::organizations::OrganizationQuery;
 use hellojohn_store::pg::organizations::members::OrganizationMemberQuery;
 use hellojohn_store::pg::upkeep::bulk_tasks::BulkTask;
 
+use super::own_organizations::slug_with_ending;
 use super::{
     LastOwner, LockedOrganization, OrganizationService, organization_not_found, organization_settings,
 };
@@ -77,14 +78,11 @@ impl OrganizationService {
         let event = AdminEvent::of_tenant(by, AdminAction::CreateOrganization, tenant);
         let created: Result<OrganizationBody> = async {
             let (entry, name) = (self.entry(by, tenant)?, pasted::trim(&new.name));
-            let slug = new.slug.clone().or_else(|| derive_slug(name)).ok_or_else(|| {
-                Error::invalid_field(
-                    "name",
-                    "invalid",
-                    "needs a Latin letter or a digit, unless you choose a slug",
-                )
-            })?;
             let id = OrganizationId(rng::uuid(self.0.rng.as_ref()));
+            let slug = match new.slug.clone().or_else(|| derive_slug(name)) {
+                Some(slug) => slug,
+                None => slug_with_ending(name, id)?,
+            };
             let organization = Organization {
                 custom: new.custom.clone().unwrap_or_default(),
                 ..Organization::new(id, slug, name.to_owned(), self.0.clock.now())

@@ -229,7 +229,7 @@ impl OrganizationService {
 }
 
 /// Applications may know a customer by its slug. The ending keeps a user from taking that of another company.
-fn slug_with_ending(name: &str, id: OrganizationId) -> Result<Slug> {
+pub(super) fn slug_with_ending(name: &str, id: OrganizationId) -> Result<Slug> {
     let stem: String = derive_slug(name)
         .map_or_else(|| "org".to_owned(), |slug| slug.as_str().chars().take(SLUG_STEM).collect());
     Slug::parse(&format!("{}-{:08x}", stem.trim_end_matches('-'), id.0.as_fields().0))

@@ -52,6 +52,20 @@ async fn world_with_organizations() -> World {
 }
 
 #[tokio::test]
+async fn a_name_without_latin_letters_gets_a_slug() {
+    let world = World::new().await;
+    world.wait_for_newest_format().await;
+    world.set(json!({"organizations": {}})).await;
+    for name in ["山田商事", "Ромашка"] {
+        let made = world.at_organizations("POST", "", json!({"name": name})).await;
+        assert_eq!(made.status, 201, "{}", made.text());
+        assert!(text_of(&made.json(), "slug").starts_with("org-"), "{}", made.text());
+    }
+    assert_eq!(world.at_organizations("POST", "", json!({"name": " "})).await.status, 422);
+    world.end().await;
+}
+
+#[tokio::test]
 async fn one_membership_is_read_back_until_it_ends() {
     let world = world_with_organizations().await;
     let ann = world.make_user("ann@example.com", true).await;
