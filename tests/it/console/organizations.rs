@@ -41,6 +41,9 @@ async fn an_organization_gets_members_a_rule_and_a_setup_link_in_the_console() {
     assert!(!root.visit("/tenants/acme/logins").await.text().contains(&name));
     root.visit("/tenants/acme/logins/connections?q=globex.example").await.says(200, &name);
 
+    form.says(200, r#"value="invite""#);
+    root.fill_in("/tenants/acme/do/suspend_organization?of=globex", &[]).await;
+    assert!(!root.visit(GLOBEX).await.text().contains(r#"value="invite""#));
     root.fill_in("/tenants/acme/do/disable_organization?of=globex", &[])
         .await
         .says(200, "Enable the organization");
