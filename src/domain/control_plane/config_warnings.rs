@@ -12,7 +12,7 @@ use crate::roles::role::Role;
 use crate::values::suggest::nearest;
 
 /// The installation can have this provider, which no tenant's document shows.
-const GOOGLE: &str = "google";
+pub(super) const GOOGLE: &str = "google";
 
 #[derive(Debug, PartialEq, Eq, Serialize)]
 #[serde(tag = "kind", rename_all = "snake_case")]

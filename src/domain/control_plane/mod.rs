@@ -3,6 +3,7 @@
 
 pub mod change_id;
 pub mod config_warnings;
+pub mod deciding_settings;
 pub mod predicted_access;
 pub mod recommended_settings;
 pub mod tenant_files;

@@ -9,6 +9,7 @@ use std::time::Duration;
 use hellojohn_control::documents::Client;
 use hellojohn_control::{ClientId, TenantEntry};
 use hellojohn_domain::accounts::user::UserId;
+use hellojohn_domain::control_plane::deciding_settings::{client_change_decides, tenant_change_decides};
 use hellojohn_domain::control_plane::predicted_access::{PredictedAccess, PredictedClientAccess};
 use hellojohn_domain::login::first_factor::FirstFactor;
 use hellojohn_domain::roles::role::Role;
@@ -89,7 +90,8 @@ impl AccessPolicy {
         after: &TenantEntry,
         author: Option<UserId>,
     ) -> Result<PredictedAccess> {
-        let (touched, is_same_tenant) = (touched_clients(before, after), before.tenant == after.tenant);
+        let is_same_tenant = !tenant_change_decides(&before.tenant, &after.tenant);
+        let touched = touched_clients(before, after, is_same_tenant);
         if touched.is_empty() && is_same_tenant {
             return Ok(PredictedAccess::default());
         }
@@ -207,14 +209,14 @@ async fn within(deadline: Instant, count: impl Future<Output = Result<PredictedA
     PredictedAccess { not_counted: Some(why), ..PredictedAccess::default() }
 }
 
-/// The clients whose decision can differ. A change of the tenant touches all.
-fn touched_clients(before: &TenantEntry, after: &TenantEntry) -> BTreeSet<ClientId> {
-    let is_same_tenant = before.tenant == after.tenant;
+/// The clients whose decision can differ. A deciding change of the tenant touches all.
+fn touched_clients(before: &TenantEntry, after: &TenantEntry, is_same_tenant: bool) -> BTreeSet<ClientId> {
+    let differs = |name: &ClientId| match (before.clients.get(name), after.clients.get(name)) {
+        (Some(old), Some(new)) => !Arc::ptr_eq(old, new) && client_change_decides(old, new),
+        _ => true,
+    };
     let names = before.clients.keys().chain(after.clients.keys());
-    names
-        .filter(|name| !is_same_tenant || before.clients.get(*name) != after.clients.get(*name))
-        .cloned()
-        .collect()
+    names.filter(|&name| !is_same_tenant || differs(name)).cloned().collect()
 }
 
 /// These clients in each state that has them.
