@@ -41,7 +41,12 @@ impl StateSealer {
 
     /// The content, if it was sealed for the same context.
     pub fn open(&self, about: &[&str], ticket: &str) -> Option<SecretBytes> {
-        let sealed = (ticket.len() <= MAX_SEALED_STATE).then(|| URL_SAFE_NO_PAD.decode(ticket).ok())??;
+        (ticket.len() <= MAX_SEALED_STATE).then(|| self.open_stored(about, ticket))?
+    }
+
+    /// As [`Self::open`] for a text of any length, which no browser has sent.
+    pub fn open_stored(&self, about: &[&str], ticket: &str) -> Option<SecretBytes> {
+        let sealed = URL_SAFE_NO_PAD.decode(ticket).ok()?;
         self.0.both().find_map(|cipher| aead::decrypt(cipher, &joined(about), &sealed))
     }
 }

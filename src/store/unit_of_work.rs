@@ -43,6 +43,7 @@ use crate::pg::factors::totp::Totp;
 use crate::pg::factors::trusted_devices::TrustedDevices;
 use crate::pg::factors::wrong_proofs::WrongProofs;
 use crate::pg::login::form_answers::FormAnswers;
+use crate::pg::login::kept_forms::KeptForms;
 use crate::pg::login::known_devices::KnownDevices;
 use crate::pg::login::pending_logins::PendingLogins;
 use crate::pg::login::provider_logins::ProviderLogins;
@@ -152,6 +153,7 @@ repositories! {
     sources: SourceActivities,
     provider_logins: ProviderLogins,
     form_answers: FormAnswers,
+    kept_forms: KeptForms,
     sign_up_codes: SignUpCodeRows,
     user_search: UserSearch,
     refresh_tokens: RefreshTokens,

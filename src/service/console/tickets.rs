@@ -50,6 +50,8 @@ pub(super) enum TicketPurpose<'a> {
     Api,
     /// A value in a form. The place names the session, the page and the control.
     Form { place: &'a str },
+    /// A form in the database. The place names the session and the form.
+    KeptForm { place: &'a str },
     /// A console link to this node.
     Link { node: &'a str },
     /// Opens an organization's setup link for its owner.
@@ -63,6 +65,7 @@ impl<'a> TicketPurpose<'a> {
             Self::Cookie => ["cookie", ""],
             Self::Api => ["api", ""],
             Self::Form { place } => ["form", place],
+            Self::KeptForm { place } => ["kept-form", place],
             Self::Link { node } => ["link", node],
             Self::OwnerSetup => ["owner-setup", ""],
         }
@@ -112,13 +115,17 @@ impl ConsoleTickets {
         Ok(SecretString::from(format!("{}{}", super::TOKEN_PREFIX, sealed.expose())))
     }
 
+    pub(super) fn new_id(&self) -> Uuid {
+        rng::uuid(self.rng.as_ref())
+    }
+
     pub(super) fn seal(
         &self,
         purpose: TicketPurpose<'_>,
         content: impl Serialize,
         until: Timestamp,
     ) -> Result<SecretString> {
-        self.seal_ticket(purpose, &Ticket { content, id: rng::uuid(self.rng.as_ref()), until })
+        self.seal_ticket(purpose, &Ticket { content, id: self.new_id(), until })
     }
 
     pub(super) fn seal_ticket(
@@ -139,6 +146,11 @@ impl ConsoleTickets {
         purpose: TicketPurpose<'_>,
         text: &str,
     ) -> Option<Ticket<T>> {
-        serde_json::from_slice(self.sealer.open(&purpose.context(), text)?.expose()).ok()
+        let opened = if matches!(purpose, TicketPurpose::KeptForm { .. }) {
+            self.sealer.open_stored(&purpose.context(), text)
+        } else {
+            self.sealer.open(&purpose.context(), text)
+        };
+        serde_json::from_slice(opened?.expose()).ok()
     }
 }

@@ -51,6 +51,7 @@ const ROOTS: &[&str] = &[
     "provider_logins",
     "pictures",
     "form_answers",
+    "kept_forms",
     "sign_up_codes",
     "former_emails",
     "role_permissions",

@@ -36,6 +36,7 @@ const BOUNDS: &[(&str, TableBound)] = &[
     ("finished_attempts", Expires),
     ("form_answers", Expires),
     ("former_emails", Expires),
+    ("kept_forms", Expires),
     ("known_devices", Expires),
     ("last_uses", Expires),
     ("mail_log", Expires),

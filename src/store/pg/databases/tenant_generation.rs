@@ -73,6 +73,7 @@ const REMOVE: &[(&str, i64)] = &[
     (delete!("finished_attempts"), 1000),
     (delete!("provider_logins"), 1000),
     (delete!("form_answers"), 1000),
+    (delete!("kept_forms"), 1000),
     (delete!("sign_up_codes"), 1000),
     (delete!("sms_counters"), 1000),
     (delete!("saml_metadata"), 1000),

@@ -189,7 +189,7 @@ const SWEEP_CLIENT_REVOCATIONS: &str = delete!(
 );
 
 /// All rows that expire, and the reading of last uses from the audit log.
-pub const SWEEPS: [Sweep; 39] = [
+pub const SWEEPS: [Sweep; 40] = [
     // Sealed successors of refresh tokens whose overlap has ended.
     sweep!("overlaps", CLEAR_OVERLAPS, Duration::ZERO, OFTEN, PORTION),
     sweep!("events", delete!("events"), Duration::ZERO),
@@ -213,6 +213,7 @@ pub const SWEEPS: [Sweep; 39] = [
     sweep!("attempts", delete!("finished_attempts"), Duration::ZERO),
     sweep!("provider_logins", delete!("provider_logins"), Duration::ZERO),
     sweep!("form_answers", delete!("form_answers"), Duration::ZERO),
+    sweep!("kept_forms", delete!("kept_forms"), Duration::ZERO),
     sweep!("saml_sessions", SWEEP_SAML_SESSIONS, Duration::ZERO),
     sweep!("scim_users", ERASE_DELETED, Duration::ZERO, NOW_AND_THEN, USERS),
     sweep!("test_users", DELETE_TEST_USERS, KEEP_TEST_USERS, NOW_AND_THEN, USERS),

@@ -10,8 +10,13 @@ use crate::harness::postgres::TestDb;
 
 #[tokio::test]
 async fn a_reseal_knows_every_column_with_secrets() {
-    // The first is a state that expires within the hour. The keys of the others do not follow from a master key.
-    let exempt = ["provider_logins.sealed", "form_answers.sealed", "refresh_tokens.successor_sealed"];
+    // The first two expire within the hour. The keys of the others do not follow from a master key.
+    let exempt = [
+        "provider_logins.sealed",
+        "kept_forms.sealed",
+        "form_answers.sealed",
+        "refresh_tokens.successor_sealed",
+    ];
     let db = TestDb::new().await;
     let columns = "SELECT table_name::text || '.' || column_name::text FROM information_schema.columns \
         WHERE table_schema = current_schema() AND column_name ~ 'seal|secret|crypt|private' AND column_name !~ 'hash$'";
