@@ -47,7 +47,9 @@ impl<'a> AccessChoice<'a> {
     /// For a new application. Where strangers can register, the administrator must choose. It has no organizations yet, so
     /// it counts as internal.
     pub(super) fn proposed(visit: &'a Visit, settings: &TenantSettings) -> Self {
-        let is_closed = matches!(WhoRegisters::of(settings), WhoRegisters::Nobody);
+        // An owner's invitation registers a user, too. During an upgrade such accounts cannot be excluded yet.
+        let is_closed = matches!(WhoRegisters::of(settings), WhoRegisters::Nobody)
+            && (settings.organizations.is_none() || asks_exclusion(visit, settings));
         let who = if is_closed && !visit.is_post() { "everybody" } else { visit.value("who") };
         let typed = Self::typed(visit);
         let excludes =
