@@ -12,6 +12,9 @@
 //! 3. `forms/` makes a form from the declaration of its document. Labels and help are in `src/texts/fields/`.
 //! 4. `frame/render.rs` renders a template. A missing value is an error.
 //!
+//! A page needs no code for what surrounds its writes. `forms/access_question.rs` asks before one that changes access,
+//! `frame/kept_form.rs` keeps the form during that question or a login, and `frame/confirmation.rs` says what has changed.
+//!
 //! The overview is counted from the audit when an administrator opens it, so a login writes nothing for it.
 
 // The futures of pages nest those of the services, and the compiler follows them to prove that they are `Send`.
@@ -77,9 +80,9 @@ type Shown = Result<Response, ApiProblem>;
 pub fn surface() -> Surface<ConsoleState> {
     use Audience::{Administrator, Anybody, Operator};
     use Credential::{ConsoleCookie, ConsoleLink, OneTimeCode};
-    use RecentLogin::{Never, ToEdit, ToOpen, ToWrite};
+    use RecentLogin::{Never, ToOpen, ToWrite};
     use Verb::{Get, Post};
-    const EVERY_WRITE: RecentLogin = ToEdit(|_, _| true);
+    const EVERY_WRITE: RecentLogin = ToWrite(|_, _| true);
     Surface::new()
         .page(Get, "/", Operator, frame::login::home)
         .page(Get, "/login", Anybody(CredentialFlow::NONE), frame::login::begin)
@@ -97,6 +100,7 @@ pub fn surface() -> Surface<ConsoleState> {
             frame::login::use_link,
         )
         .page(Post, "/logout", Operator, frame::login::log_out)
+        .page(Get, "/kept", Administrator, frame::kept_form::show)
         .page(Get, "/cluster", Operator, cluster::page::show)
         .page(Get, "/cluster/live", Operator, cluster::page::live)
         .page(Post, "/cluster/hand-over", Operator, cluster::page::hand_over)
@@ -108,7 +112,7 @@ pub fn surface() -> Surface<ConsoleState> {
         .form("/changes/{id}", ToOpen(VisitParts::is_post), audit::changes::one)
         .guarded(Get, "/mail", (Administrator, ToOpen(|_| true)), cluster::debug_mails::show)
         .form("/explain", Never, audit::explain::explain)
-        .form("/tenants/{slug}", ToEdit(tenants::settings::changes_access), tenants::settings::edit)
+        .form("/tenants/{slug}", ToWrite(tenants::settings::changes_access), tenants::settings::edit)
         .form("/tenants/{slug}/domain", EVERY_WRITE, tenants::domain::edit)
         .form("/tenants/{slug}/database", EVERY_WRITE, tenants::tenant_database::show)
         .form("/search", Never, frame::search::search)
@@ -160,7 +164,7 @@ pub fn surface() -> Surface<ConsoleState> {
         .page(Get, "/tenants/{slug}/applications", Administrator, applications::list::show)
         .form(
             "/tenants/{slug}/applications/{id}",
-            ToEdit(applications::pages::changes_access),
+            ToWrite(applications::pages::changes_access),
             applications::form_tabs::settings,
         )
         .form(

@@ -121,9 +121,7 @@ fn describe<'a>(change: &'a ShownChange, earlier: &[ShownChange], names: &UserNa
     }
     let labels = ChangeLabels { language: names.visit.requester.language, action: &change.action };
     let difference = |field: &ShownMember| FieldDifference {
-        label: labels
-            .find(&field.member)
-            .unwrap_or_else(|| field.member.trim_start_matches("settings.").to_owned()),
+        label: label_of_change(labels.language, labels.action, &field.member),
         before: labels.lines(&field.member, &field.before),
         after: labels.lines(&field.member, &field.after),
     };
@@ -132,6 +130,12 @@ fn describe<'a>(change: &'a ShownChange, earlier: &[ShownChange], names: &UserNa
         sentence: recorded.tell(names),
         fields: change.members.iter().map(difference).collect(),
     }
+}
+
+/// The label of a field that this action writes, or else its path.
+pub(crate) fn label_of_change(language: Language, action: &str, path: &str) -> String {
+    let label = ChangeLabels { language, action }.find(path);
+    label.unwrap_or_else(|| path.trim_start_matches("settings.").to_owned())
 }
 
 /// The labels of the document that an action writes.

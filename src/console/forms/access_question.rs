@@ -1,42 +1,37 @@
-//! Asks before a write by which users gain or lose access, or that locks administrators out.
+//! Asks before a write by which access widens or users lose it, or that locks administrators out.
 //!
-//! The question takes the place of the page that the form would have led to. It carries the form, encrypted because that can
-//! hold secrets. So no page needs code of its own for it.
+//! The question takes the place of the page that the form would have led to, and the form is kept meanwhile. So no page needs
+//! code of its own for it.
 
 use std::net::IpAddr;
 use std::sync::atomic::Ordering;
 
 use axum::http::StatusCode;
 use hellojohn_api::json::from_value;
+use hellojohn_api::operations::changes::RevertChange;
 use hellojohn_api::operations::clients::PutClient;
 use hellojohn_api::operations::groups::{DeleteGroup, PutGroup};
 use hellojohn_api::operations::rbac::{ChangeUserRoles, RoleChange};
-use hellojohn_api::operations::tenants::PutTenant;
+use hellojohn_api::operations::tenants::{PutTenant, PutTenantQuery};
 use hellojohn_api::operations::users::{DeleteUser, DisableUser};
 use hellojohn_api::{Operation as _, UntypedCall};
-use hellojohn_control::documents::{Client, LoginRequirement, Tenant};
-use hellojohn_control::{ClientId, field};
-use hellojohn_domain::control_plane::predicted_access::PredictedAccess;
+use hellojohn_control::documents::{LoginRequirement, Tenant};
+use hellojohn_control::{ClientId, Slug, field};
+use hellojohn_domain::control_plane::change_id::ChangeId;
 use hellojohn_domain::roles::role::Role;
 use hellojohn_service::access::AccountLoss;
-use hellojohn_service::control_plane::DraftedChange;
-use hellojohn_service::{Code, Error};
-use percent_encoding::percent_decode_str;
+use hellojohn_service::control_plane::{DraftedChange, DraftedEffect};
 use serde_json::{Value, json};
+use url::form_urlencoded;
 
 use crate::Shown;
-use crate::frame::api::ApiProblem;
-use crate::frame::visit::{TIME_TO_FILL_IN, VisitParts};
-
-/// The hidden fields that carry the form.
-const CARRIED: &str = "confirmed_form";
-/// Characters in one of them. An encrypted value has a limit, which a long form exceeds.
-const PART_LENGTH: usize = 1500;
+use crate::frame::api::{ApiProblem, path_value};
+use crate::frame::visit::VisitParts;
 
 /// What the visitor must confirm.
 #[derive(Debug)]
 pub(crate) struct AccessQuestion {
-    predicted: PredictedAccess,
+    effect: DraftedEffect,
     /// The visitor's IP address, if new networks leave it out. The prediction assumes an allowed network.
     excluded_ip: Option<IpAddr>,
 }
@@ -48,15 +43,15 @@ impl VisitParts {
         if self.is_confirmed || self.written.load(Ordering::Relaxed) > 0 {
             return Ok(());
         }
-        let (Some(change), Some(user), Ok(slug)) = (drafted_change(call), &self.user, self.tenant()) else {
+        let (Some((slug, change)), Some(user)) = (self.draft_call(call).await, &self.user) else {
             return Ok(());
         };
         self.check_write(&call.body).await?;
         let (app, ip) = (self.app(), self.requester.ip);
         let excluded_ip = excludes_ip(&change, ip, user.principal.tenant == slug.as_str()).then_some(ip);
         match Box::pin(app.control_plane.predict_access(&user.principal, &slug, change)).await {
-            Ok(predicted) if excluded_ip.is_some() || !predicted.is_unchanged() => {
-                self.question.get_or_init(|| AccessQuestion { predicted, excluded_ip });
+            Ok(effect) if excluded_ip.is_some() || !effect.is_none() => {
+                self.question.get_or_init(|| AccessQuestion { effect, excluded_ip });
                 Err(ApiProblem { status: StatusCode::CONFLICT, body: None })
             }
             // The write itself says what is wrong with it.
@@ -64,42 +59,35 @@ impl VisitParts {
         }
     }
 
-    pub(crate) fn show_question(&self, question: &AccessQuestion) -> Shown {
-        let AccessQuestion { predicted, excluded_ip } = question;
-        let form: Vec<char> = json!(self.posted()).to_string().chars().collect();
-        let parts: Option<Vec<String>> = form
-            .chunks(PART_LENGTH)
-            .map(|part| self.seal_for_form(CARRIED, &String::from_iter(part), TIME_TO_FILL_IN))
-            .collect();
-        let parts = parts.ok_or_else(|| Error::internal("cannot encrypt a form"))?;
+    pub(crate) async fn show_question(&self, question: &AccessQuestion) -> Shown {
+        let (AccessQuestion { effect, excluded_ip }, form_id) = (question, self.keep_form(true).await?);
         let page =
-            json!({"predicted": predicted, "excluded_ip": excluded_ip, "parts": parts, "back": self.here()});
+            json!({"effect": effect, "excluded_ip": excluded_ip, "form_id": form_id, "back": self.here()});
         self.show("access_question", page)
     }
 
-    /// The form that the visitor has confirmed, if this request is the answer to the question.
-    pub(crate) fn read_confirmed_form(&self) -> Result<Option<Vec<(String, String)>>, Error> {
-        let mut form = String::new();
-        for (_, part) in self.posted().iter().filter(|(name, _)| name == CARRIED) {
-            form.push_str(self.open_from_form(CARRIED, part).ok_or(Code::CsrfRefused)?.expose());
+    /// The tenant that the call writes, and the write.
+    async fn draft_call(&self, call: &UntypedCall) -> Option<(Slug, DraftedChange)> {
+        if call.is_of(RevertChange::SPEC) {
+            let id: ChangeId = path_value(call, "{change_id}")?.parse().ok()?;
+            return Box::pin(self.app().control_plane.draft_revert(self.rights(), id)).await.ok()?;
         }
-        if form.is_empty() {
-            return Ok(None);
-        }
-        serde_json::from_str(&form).map(Some).map_err(|_| Code::CsrfRefused.into())
+        Some((self.tenant().ok()?, drafted_change(call)?))
     }
 }
 
-/// `None` for a call that cannot change who gets in.
+/// `None` for a kind of call that needs no question. For the others, the prediction decides.
 fn drafted_change(call: &UntypedCall) -> Option<DraftedChange> {
     let body = &call.body;
-    if call.is_of(PutTenant::SPEC) && Tenant::patch_class(body).needs_recent_login() {
-        tenant_change(body)
+    if call.is_of(PutTenant::SPEC) {
+        let query = call.target.split_once('?').map_or("", |(_, query)| query);
+        let query: Value = form_urlencoded::parse(query.as_bytes()).into_owned().collect();
+        tenant_change(body, from_value(&query).ok()?)
     } else if call.is_of(PutGroup::SPEC) || call.is_of(DeleteGroup::SPEC) {
         // A deletion has no body, and `null` in a patch deletes.
         let name = path_value(call, "{name}")?;
-        tenant_change(&field!(Tenant.settings.groups[&name]).patch(body.clone()))
-    } else if call.is_of(PutClient::SPEC) && Client::patch_class(body).needs_recent_login() {
+        tenant_change(&field!(Tenant.settings.groups[&name]).patch(body.clone()), PutTenantQuery::default())
+    } else if call.is_of(PutClient::SPEC) {
         let client_id = ClientId::parse(&path_value(call, "{client_id}")?).ok()?;
         Some(DraftedChange::Client(client_id, Box::new(from_value(body).ok()?)))
     } else if call.is_of(DisableUser::SPEC) || call.is_of(DeleteUser::SPEC) {
@@ -120,26 +108,19 @@ fn drafted_change(call: &UntypedCall) -> Option<DraftedChange> {
 fn excludes_ip(change: &DraftedChange, ip: IpAddr, is_own_tenant: bool) -> bool {
     let rule = match change {
         // The write itself refuses a rule that locks its author out.
-        DraftedChange::Tenant(input) if !is_own_tenant => {
+        DraftedChange::Tenant(input, _) if !is_own_tenant => {
             input.settings.as_set().and_then(|settings| settings.require.as_set())
         }
         DraftedChange::Client(_, patch) => patch.require.as_set(),
-        DraftedChange::Tenant(_) | DraftedChange::Account(..) => None,
+        DraftedChange::Tenant(..) | DraftedChange::Account(..) => None,
     };
     rule.is_some_and(|rule| !LoginRequirement::default().merged(rule).allows_ip(Some(ip)))
 }
 
-fn tenant_change(patch: &Value) -> Option<DraftedChange> {
-    Some(DraftedChange::Tenant(Box::new(from_value(patch).ok()?)))
+fn tenant_change(patch: &Value, offers: PutTenantQuery) -> Option<DraftedChange> {
+    Some(DraftedChange::Tenant(Box::new(from_value(patch).ok()?), offers))
 }
 
 fn account_change(call: &UntypedCall, loss: AccountLoss) -> Option<DraftedChange> {
     Some(DraftedChange::Account(path_value(call, "{user_id}")?.parse().ok()?, loss))
-}
-
-/// What the call has at this place of its operation's path.
-fn path_value(call: &UntypedCall, place: &str) -> Option<String> {
-    let mut segments = call.spec.path.split('/').zip(call.target.split(['/', '?']));
-    let (_, value) = segments.find(|(declared, _)| *declared == place)?;
-    Some(percent_decode_str(value).decode_utf8().ok()?.into_owned())
 }

@@ -1,4 +1,4 @@
-//! Steps that are one call of the API. A destructive one is explained first, and needs a fresh login.
+//! Steps that are one call of the API. A destructive one is explained first, and taking it needs a recent login.
 
 use axum::http::header;
 use hellojohn_api::UntypedCall;
@@ -227,8 +227,9 @@ fn step_of(visit: &VisitParts) -> Result<&'static ConsoleStep, Error> {
     Ok(step)
 }
 
+/// Whether the request takes a destructive step. The page that explains the step opens freely.
 pub(crate) fn is_destructive(visit: &VisitParts) -> bool {
-    step_of(visit).is_ok_and(|step| step.is_destructive)
+    visit.is_post() && step_of(visit).is_ok_and(|step| step.is_destructive)
 }
 
 pub(crate) async fn take(visit: Visit) -> Shown {

@@ -15,6 +15,7 @@ use hellojohn_api::{ApiCall, FieldError, Operation, UntypedCall};
 use hellojohn_control::TenantEntry;
 use hellojohn_control::documents::SourceField;
 use hellojohn_control::format::APPLICATIONS_FORMAT;
+use hellojohn_domain::runtime::mutex::lock;
 use hellojohn_http::server::edge::Connection;
 use hellojohn_http::server::error::{problem, status_of};
 use hellojohn_http::server::extract::{ClientInfo, conditions};
@@ -22,7 +23,7 @@ use hellojohn_http::server::middleware::render::log;
 use hellojohn_http::server::read_view::APPLIED_INDEX;
 use hellojohn_http::server::request_id;
 use hellojohn_service::{AdminTask, Code, Error, WriteCondition};
-use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_decode_str, utf8_percent_encode};
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 use tower::ServiceExt as _;
@@ -70,6 +71,13 @@ pub(crate) type ApiFuture<'a, T = ApiReply> = BoxFuture<'a, Result<T, ApiProblem
 /// A text as one segment of a path, or as a value in a query.
 pub(crate) fn segment(text: &str) -> String {
     utf8_percent_encode(text, RESERVED).to_string()
+}
+
+/// What the call has at this place of its operation's path.
+pub(crate) fn path_value(call: &UntypedCall, place: &str) -> Option<String> {
+    let mut segments = call.spec.path.split('/').zip(call.target.split(['/', '?']));
+    let (_, value) = segments.find(|(declared, _)| *declared == place)?;
+    Some(percent_decode_str(value).decode_utf8().ok()?.into_owned())
 }
 
 impl VisitParts {
@@ -127,11 +135,25 @@ impl VisitParts {
     /// Makes one call, and leaves its body unread.
     pub(crate) fn call_raw(&self, call: UntypedCall, condition: WriteCondition) -> ApiFuture<'_, Response> {
         Box::pin(async move {
+            let mut summary = Box::pin(self.describe_write(&call)).await;
             // Such a write creates a document or fails.
-            if !matches!(condition, WriteCondition::Absent) {
-                Box::pin(self.ask_before(&call)).await?;
+            let asked = if matches!(condition, WriteCondition::Absent) {
+                Ok(())
+            } else {
+                Box::pin(self.ask_before(&call)).await
+            };
+            let response = match asked {
+                Ok(()) => self.exchange(call.spec.verb.method(), &call.target, &call.body, condition).await,
+                Err(held) => Err(held),
+            };
+            let waits_for_login = response.is_err() && self.needs_login.load(Ordering::Relaxed);
+            if waits_for_login {
+                summary.append(self.describe_patch(&call));
             }
-            self.exchange(call.spec.verb.method(), &call.target, &call.body, condition).await
+            if waits_for_login || response.is_ok() {
+                lock(&self.summary).append(summary);
+            }
+            response
         })
     }
 

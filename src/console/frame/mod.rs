@@ -2,7 +2,9 @@
 
 pub(crate) mod api;
 mod assets;
+mod confirmation;
 pub(crate) mod icons;
+pub(crate) mod kept_form;
 pub(crate) mod list_total;
 pub(crate) mod login;
 pub mod own_admin_ui;
@@ -11,3 +13,4 @@ pub(crate) mod search;
 mod side_bar;
 mod table;
 pub(crate) mod visit;
+mod write_summary;

@@ -1,8 +1,8 @@
 //! A request to the console: who makes it and what it says, and the checks in front of every page.
 
 use std::ops::Deref;
-use std::sync::OnceLock;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::{Mutex, OnceLock};
 use std::time::Duration;
 
 use axum::extract::{FromRequestParts as _, RawPathParams, Request};
@@ -22,13 +22,15 @@ use hellojohn_http::server::redirect::redirect;
 use hellojohn_http::server::state::AppState;
 use hellojohn_service::audit::{Administrator, Requester};
 use hellojohn_service::console::ConsoleUser;
-use hellojohn_service::{AdminRights, AdminTask, Code, Error};
+use hellojohn_service::{AdminRights, Code, Error};
 use serde_json::Value;
 use sha2::{Digest as _, Sha256};
 use tokio::time::{Instant, timeout_at};
 use url::form_urlencoded;
 
 use super::api::ApiProblem;
+use super::kept_form::KeptForm;
+use super::write_summary::WriteSummary;
 use crate::forms::access_question::AccessQuestion;
 use crate::forms::day_picker::join_days_and_times;
 use crate::forms::form;
@@ -37,8 +39,6 @@ use crate::{ConsoleState, Shown};
 
 /// How long reads wait for the visitor's last write. After that every working node has it.
 const INDEX_LIFE: Duration = Duration::from_secs(30);
-/// How long a form that was opened after a recent login can be saved.
-pub(crate) const TIME_TO_FILL_IN: Duration = Duration::from_secs(30 * 60);
 /// How long before the request's time limit a page gives up. At the limit itself, the listener answers with JSON.
 const TIME_TO_SHOW_PROBLEM: Duration = Duration::from_millis(500);
 /// The hidden field of every form.
@@ -63,11 +63,8 @@ pub(crate) enum RecentLogin {
     Never,
     /// For these requests. The visitor is led through the login first.
     ToOpen(fn(&VisitParts) -> bool),
-    /// For calls of the API that change something with such a body. The page keeps what was typed, and offers the login in another tab.
+    /// For calls of the API that change something with such a body. The form is kept while the visitor logs in.
     ToWrite(fn(&VisitParts, &Value) -> bool),
-    /// The same for a page that is mainly a form. A visitor who may write is led through the login before it opens, and then has
-    /// [`TIME_TO_FILL_IN`].
-    ToEdit(fn(&VisitParts, &Value) -> bool),
 }
 
 /// The cookies of the console.
@@ -83,6 +80,10 @@ pub(crate) enum Cookie {
     Trial,
     /// The log index of the last write.
     Index,
+    /// The ids of the forms that wait for a login.
+    KeptForms,
+    /// What the last form has changed.
+    Confirmation,
 }
 
 /// A request to the console. Cheap to clone.
@@ -103,8 +104,12 @@ pub(crate) struct VisitParts {
     values: Vec<(String, String)>,
     /// How many of them are the form's.
     posted: usize,
-    /// Proves that this page was opened after a recent login. Its forms carry it in their token.
-    form_pass: OnceLock<String>,
+    /// Whether the login is recent. It is decided once, so that the login does not become too old between two writes.
+    is_recent: OnceLock<bool>,
+    /// Whether a write was refused for an old login.
+    pub(super) needs_login: AtomicBool,
+    /// What the writes of this request have changed, and what the one that needs a login would change.
+    pub(super) summary: Mutex<WriteSummary>,
     /// The log index of a write in this request; 0 without one.
     pub(crate) written: AtomicU64,
     /// What a write of this request would do to access, if the visitor must confirm that first.
@@ -133,7 +138,8 @@ pub(crate) async fn answer(
     let (mut parts, body) = request.into_parts();
     let limit = state.0.app.settings.http.request_timeout;
     let taken = time_before(&parts.extensions).unwrap_or_default();
-    let deadline = Instant::now() + limit.saturating_sub(taken + TIME_TO_SHOW_PROBLEM.min(limit / 4));
+    let margin = TIME_TO_SHOW_PROBLEM.min(limit / 4);
+    let deadline = Instant::now() + limit.saturating_sub(taken + margin);
     let Ok(Extracted(mut requester)) = Extracted::<Requester>::from_request_parts(&mut parts, &()).await;
     requester.language = console_language(&parts.uri, &parts.headers, None);
     let named = RawPathParams::from_request_parts(&mut parts, &()).await.ok();
@@ -160,7 +166,9 @@ pub(crate) async fn answer(
         id,
         values,
         posted,
-        form_pass: OnceLock::new(),
+        is_recent: OnceLock::new(),
+        needs_login: AtomicBool::new(false),
+        summary: Mutex::default(),
         written: AtomicU64::new(0),
         question: OnceLock::new(),
         is_confirmed: false,
@@ -168,8 +176,7 @@ pub(crate) async fn answer(
     let admitted = match form {
         Ok(_) => timeout_at(deadline, visit.admit(audience))
             .await
-            .unwrap_or_else(|_| Err(Code::DeadlineExceeded.into()))
-            .and_then(|()| visit.resume_confirmed_form()),
+            .unwrap_or_else(|_| Err(Code::DeadlineExceeded.into())),
         Err(error) => Err(error),
     };
     let visit = Visit(OpaqueArc::new(visit));
@@ -177,11 +184,15 @@ pub(crate) async fn answer(
         Ok(()) => timeout_at(deadline, open(&visit, handler))
             .await
             .unwrap_or_else(|_| Err(Error::new(Code::DeadlineExceeded).into())),
-        Err(error) if error.code() == Code::InvalidToken => visit.log_in_again(false),
+        Err(error) if error.code() == Code::InvalidToken => visit.log_in_again(visit.here(), false),
         Err(error) => Err(error.into()),
     };
-    let shown = visit.question.get().map_or(shown, |question| visit.show_question(question));
+    // The page that the handler has made after the refusal is not needed, so it may have run out of time.
+    let held = timeout_at(deadline + margin / 2, Box::pin(hold_form(&visit))).await;
+    let shown =
+        held.unwrap_or_else(|_| Some(Err(Error::new(Code::DeadlineExceeded).into()))).unwrap_or(shown);
     let mut response = shown.unwrap_or_else(|problem| visit.show_problem(&problem));
+    Box::pin(visit.add_confirmation(&mut response, deadline)).await;
     let written = visit.written.load(Ordering::Relaxed);
     if written > 0 {
         visit.set_cookie(&mut response, Cookie::Index, &written.to_string(), Some(INDEX_LIFE));
@@ -190,23 +201,23 @@ pub(crate) async fn answer(
 }
 
 async fn open(visit: &Visit, handler: &PageHandler) -> Shown {
-    match visit.recent_login {
-        RecentLogin::ToOpen(asks) if asks(visit) && !visit.has_recent_login().await? => {
-            return visit.log_in_again(true);
-        }
-        RecentLogin::ToEdit(_) if !visit.is_post() && visit.rights().may(AdminTask::Manage) => {
-            if visit.has_recent_login().await? {
-                visit
-                    .form_pass
-                    .get_or_init(|| visit.seal_for_form(FORM_TOKEN, "", TIME_TO_FILL_IN).unwrap_or_default());
-            } else if visit.value("done").is_empty() {
-                // The page that confirms a change opens without a login, and so without a pass.
-                return visit.log_in_again(true);
-            }
-        }
-        _ => {}
+    if matches!(visit.recent_login, RecentLogin::ToOpen(asks) if asks(visit))
+        && !visit.has_recent_login().await?
+    {
+        return visit.log_in_again(visit.here(), true);
     }
     handler(visit.clone()).await
+}
+
+/// The response in place of the handler's, if a write must wait for a confirmation or a login.
+async fn hold_form(visit: &Visit) -> Option<Shown> {
+    if let Some(question) = visit.question.get() {
+        Some(visit.show_question(question).await)
+    } else if visit.needs_login.load(Ordering::Relaxed) {
+        Some(visit.keep_form_for_login().await)
+    } else {
+        None
+    }
 }
 
 impl VisitParts {
@@ -225,36 +236,25 @@ impl VisitParts {
         if let Ok(slug) = Slug::parse(&self.slug) {
             self.rights().check_tenant(&slug)?;
         }
-        if is_allowed { Ok(()) } else { Err(Code::CsrfRefused.into()) }
-    }
-
-    /// Puts the form that the visitor has confirmed in the place of the question's fields.
-    fn resume_confirmed_form(&mut self) -> Result<(), Error> {
-        if let Some(mut values) = self.read_confirmed_form()? {
+        if !is_allowed {
+            return Err(Code::CsrfRefused.into());
+        }
+        // A kept form takes the place of the fields that name it.
+        let kept = Box::pin(self.take_kept_form()).await?;
+        if let Some(KeptForm { fields: mut values, is_confirmed, .. }) = kept {
             let posted = values.len();
             values.extend(self.values.drain(self.posted..));
-            (self.values, self.posted, self.is_confirmed) = (values, posted, true);
+            (self.values, self.posted, self.is_confirmed) = (values, posted, is_confirmed);
         }
         Ok(())
     }
 
     /// Whether the request has no form, or one that was shown to this user.
     fn is_form_of(&self, user: &ConsoleUser) -> bool {
+        // During an upgrade, the pages of older nodes add a dot and more to the token.
+        let sent = self.value(FORM_TOKEN).split('.').next().unwrap_or_default();
         // Hashes, so that the time of the comparison tells nothing.
-        !self.is_post() || Sha256::digest(self.sent_token().0) == Sha256::digest(user.form_token.to_string())
-    }
-
-    /// The session's token and the page's pass, as the form has sent them.
-    fn sent_token(&self) -> (&str, &str) {
-        let token = self.value(FORM_TOKEN);
-        token.split_once('.').unwrap_or((token, ""))
-    }
-
-    /// What the forms of this page must send. A form that comes again after a refusal keeps its pass.
-    pub(super) fn form_token(&self) -> Option<String> {
-        let token = self.user.as_ref()?.form_token;
-        let pass = self.form_pass.get().map_or(self.sent_token().1, String::as_str);
-        Some(if pass.is_empty() { token.to_string() } else { format!("{token}.{pass}") })
+        !self.is_post() || Sha256::digest(sent) == Sha256::digest(user.form_token.to_string())
     }
 
     /// Encrypts a value for one control of this page, in this session.
@@ -347,11 +347,11 @@ impl VisitParts {
         self.parts.uri.path_and_query().map_or("/", |here| here.as_str())
     }
 
-    /// Leads through the login and back to this page. With `fresh`, an older login does not count.
-    pub(super) fn log_in_again(&self, fresh: bool) -> Shown {
+    /// Leads through the login to the page `next`. With `fresh`, an older login does not count.
+    pub(super) fn log_in_again(&self, next: &str, fresh: bool) -> Shown {
         let tenant = self.cookie(Cookie::Session).and_then(|cookie| self.app().console.tenant_of(&cookie));
         // The form is lost, and this route has no page.
-        let next = if self.parts.uri.path() == "/cluster/hand-over" { "/cluster" } else { self.here() };
+        let next = if self.parts.uri.path() == "/cluster/hand-over" { "/cluster" } else { next };
         let next = if next == "/logout" { "/" } else { next };
         let tenant = tenant.as_ref().map_or("", |tenant| tenant.as_str());
         go_to(&with_query(
@@ -361,18 +361,20 @@ impl VisitParts {
     }
 
     async fn has_recent_login(&self) -> Result<bool, ApiProblem> {
-        match self.user.as_ref().and_then(|user| user.login.as_ref()) {
-            Some(login) => Ok(self.app().console.is_fresh(login).await?),
-            None => Ok(false),
+        if let Some(is_recent) = self.is_recent.get() {
+            return Ok(*is_recent);
         }
+        let Some(login) = self.user.as_ref().and_then(|user| user.login.as_ref()) else { return Ok(false) };
+        let is_recent = self.app().console.is_fresh(login).await?;
+        Ok(*self.is_recent.get_or_init(|| is_recent))
     }
 
-    /// Refuses a write after an old login, if the page's declaration says so.
+    /// Refuses a write after an old login, if the page's declaration says so. The visitor is then led through the login.
     pub(crate) async fn check_write(&self, body: &Value) -> Result<(), ApiProblem> {
-        if matches!(self.recent_login, RecentLogin::ToWrite(asks) | RecentLogin::ToEdit(asks) if asks(self, body))
-            && self.open_from_form(FORM_TOKEN, self.sent_token().1).is_none()
+        if matches!(self.recent_login, RecentLogin::ToWrite(asks) if asks(self, body))
             && !self.has_recent_login().await?
         {
+            self.needs_login.store(true, Ordering::Relaxed);
             return Err(Error::new(Code::ReauthenticationRequired).into());
         }
         Ok(())
@@ -388,6 +390,8 @@ impl VisitParts {
             Cookie::Login => "hj_console_login",
             Cookie::Trial => "hj_console_trial",
             Cookie::Index => "hj_console_index",
+            Cookie::KeptForms => "hj_console_forms",
+            Cookie::Confirmation => "hj_console_done",
         };
         let secure = self.state.0.is_https;
         (if secure { format!("__Host-{name}") } else { name.to_owned() }, secure)
@@ -408,7 +412,7 @@ impl VisitParts {
         let (name, secure) = self.cookie_name(cookie);
         let life = life.map(|life| format!("; Max-Age={}", life.as_secs())).unwrap_or_default();
         let secure = if secure { "; Secure" } else { "" };
-        // The values are base64url or digits.
+        // The values are base64url, digits or ids.
         let line =
             HeaderValue::try_from(format!("{name}={value}; Path=/; HttpOnly; SameSite=Lax{life}{secure}"));
         response.headers_mut().extend(line.ok().map(|line| (header::SET_COOKIE, line)));

@@ -152,8 +152,6 @@ async fn change(
 ) -> Result<ApiReply, ApiProblem> {
     let id = visit.id.as_str();
     if is_role_form(visit) {
-        // An old login is refused before a bad name.
-        visit.check_write(&Value::Null).await?;
         refuse_role_labels(visit, entry)?;
         let roles = |name| visit.parse_field(name, &json!(visit.role_names(name)));
         let change = RoleChange {

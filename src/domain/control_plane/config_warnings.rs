@@ -94,6 +94,21 @@ pub fn find_warnings<'a>(
     warnings
 }
 
+/// The warning of a change that opens a client to accounts that do not exist yet. Each state is a tenant and its client.
+pub fn find_new_opening(before: (&Value, &Value), after: (&Value, &Value)) -> Option<ConfigWarning<'static>> {
+    let opening = |(tenant, client): (&Value, &Value)| -> Option<ConfigWarning<'static>> {
+        if is_open_to_strangers(&tenant["settings"], client) {
+            return Some(ConfigWarning::OpenToStrangers);
+        }
+        check_organization_accounts(&tenant["settings"], client)
+            .filter(|warning| *warning == ConfigWarning::OpenToOrganizations)
+    };
+    match (opening(before), opening(after)) {
+        (Some(ConfigWarning::OpenToStrangers), _) => None,
+        (old, new) => new.filter(|new| old.as_ref() != Some(new)),
+    }
+}
+
 /// No user consents to the grant `client_credentials`, so nobody sees that its tokens have more than the client lists.
 fn find_unlisted_scopes<'a>(settings: &Value, client: &Value, scopes: &[Scope]) -> Option<ConfigWarning<'a>> {
     if client["only_listed_scopes"] == true

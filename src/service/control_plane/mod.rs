@@ -56,7 +56,7 @@ use tokio::time::Instant;
 
 pub use self::clients::StoredClient;
 pub use self::cluster::{ClusterFormat, ClusterService, ClusterServiceParts, MemberChange, SavedArchive};
-pub use self::drafted_change::DraftedChange;
+pub use self::drafted_change::{DraftedChange, DraftedEffect};
 pub use self::keys::{FinishedRotation, KeyService, KeyServiceParts};
 pub use self::writer::ControlPlaneWriter;
 use self::writer::origin;

@@ -1,7 +1,7 @@
 //! Reverts a change: an ordinary write that puts the touched members back, with all the checks of such a write.
 
 use hellojohn_api::operations::changes::RevertObstacle;
-use hellojohn_api::operations::tenants::TenantInput;
+use hellojohn_api::operations::tenants::{PutTenantQuery, TenantInput};
 use hellojohn_control::audit::{AuditRecord, ChangedMember, DocumentMembers};
 use hellojohn_control::documents::{Scope, Tenant};
 use hellojohn_control::{ClientId, ScopesMode, Slug};
@@ -11,8 +11,8 @@ use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 
 use super::checks::tenant_admin_rules;
-use super::{CHECKED_ATTEMPTS, ControlPlaneService};
-use crate::{Code, Error, Result, WriteContext};
+use super::{CHECKED_ATTEMPTS, ControlPlaneService, DraftedChange};
+use crate::{AdminRights, Code, Error, Result, WriteContext};
 
 /// Most later changes of the document that are searched for the one in the way.
 const LATER: usize = 200;
@@ -40,6 +40,33 @@ impl ControlPlaneService {
             }
         }
         Err(self.writer.busy())
+    }
+
+    /// The tenant and the write of a revert, for [`Self::predict_access`]. `None` for scopes, and for a change without a revert.
+    ///
+    /// # Errors
+    /// `change_not_found`, `no_revert`, `storage_unavailable`.
+    pub async fn draft_revert(
+        &self,
+        rights: &AdminRights,
+        id: ChangeId,
+    ) -> Result<Option<(Slug, DraftedChange)>> {
+        let change = self.find_change(rights, id).await?;
+        let (Ok(members), Some(slug)) = (RevertObstacle::check(&change), &change.tenant) else {
+            return Ok(None);
+        };
+        let patch = with_former(json!({}), members);
+        let drafted = match change.target.as_deref() {
+            Some(name) => {
+                DraftedChange::Client(ClientId::parse(name).map_err(Error::internal)?, Box::new(read(patch)?))
+            }
+            None if change.action.starts_with("scopes.") => return Ok(None),
+            None => DraftedChange::Tenant(
+                Box::new(read(without_renames(patch, members)?)?),
+                PutTenantQuery::default(),
+            ),
+        };
+        Ok(Some((slug.clone(), drafted)))
     }
 
     /// Checks the members, and writes them on the condition that the document is still the checked one.

@@ -208,16 +208,18 @@ async fn a_destructive_step_needs_a_fresh_login_with_every_factor() {
         &[("redirect_uris", "https://other.example/back")],
     )
     .await
-    .says(403, "needs a fresh login");
-    let kept = root.send_to("/tenants/acme", &form, &[("status", "suspended")]).await;
-    kept.says(403, "<option value=\"suspended\" selected>");
+    .asks_for_login();
+    root.send_to("/tenants/acme", &form, &[("status", "suspended")]).await.asks_for_login();
+    root.visit(DELETE).await.says(200, "This can't be undone");
     let login = root.send_to(DELETE, &page, &[]).await;
-    assert_eq!(login.url.path(), "/t/local/login");
+    login.asks_for_login();
     assert!(login.url.query().unwrap().contains("acr_values"), "a trusted device must show its factor");
     let question = root.log_in_at(&login, ROOT).await;
     question.says(200, "This can't be undone");
     root.send_to(DELETE, &question, &[]).await.says(200, "The application was deleted");
-    root.send_to("/tenants/acme", &kept, &[]).await.says(200, "Your changes are saved");
+    root.send_to("/tenants/acme", &form, &[("status", "suspended")])
+        .await
+        .says(200, "Your changes are saved");
 
     // The account has got a factor that this login did not show.
     let tokens = world.login("local", ROOT).await;
@@ -228,7 +230,7 @@ async fn a_destructive_step_needs_a_fresh_login_with_every_factor() {
             .await,
         1
     );
-    assert_eq!(root.visit("/tenants/acme/do/delete_tenant").await.url.path(), "/t/local/login");
+    root.fill_in("/tenants/acme/do/delete_tenant", &[]).await.asks_for_login();
     world.end().await;
 }
 

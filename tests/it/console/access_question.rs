@@ -1,10 +1,12 @@
 //! The question before a change of who gets in.
 
+use hellojohn_api::operations::tenants::PutTenantQuery;
+use hellojohn_service::control_plane::DraftedChange;
 use serde_json::json;
 
 use super::ROOT;
 use crate::roles::tenant_roles::ADMIN;
-use crate::world::World;
+use crate::world::{World, context, slug};
 
 const SAVED: &str = "Your changes are saved";
 const AUTHOR: &str = "This change locks you out";
@@ -75,5 +77,67 @@ async fn the_console_asks_before_networks_that_leave_the_visitor_out() {
         let form = root.visit(path).await;
         root.send_unconfirmed(path, &form, &[(field, "0.0.0.0/0")]).await.says(200, SAVED);
     }
+    world.end().await;
+}
+
+#[tokio::test]
+async fn a_change_that_cannot_affect_access_counts_nobody() {
+    const TEXTS: &str = "/tenants/acme/look/texts?part=mail_invite&lang=en";
+    let world = World::with_console().await;
+    let directory =
+        json!({"server": "ldaps://dc.corp.example", "baseDn": "dc=corp", "domains": ["corp.example"]});
+    world.set(json!({"directories": {"corp": directory}})).await;
+    let (mut root, _) = world.in_console("local", ROOT).await;
+    let form = root.visit(TEXTS).await;
+    // Without this table every count fails, which needs the question.
+    world.sql("ALTER TABLE organization_members RENAME TO lost").await;
+    root.send_unconfirmed(TEXTS, &form, &[("text.mail_invite_subject", "Welcome")]).await.says(200, SAVED);
+    let disabled =
+        json!({"enabled": false, "server": "ldaps://dc.example", "baseDn": "dc=x", "domains": ["x.example"]});
+    let (author, acme) = (context().principal, slug("acme"));
+    for (settings, counts) in [
+        (json!({"terms": {"version": "7", "url": "https://acme.example/terms"}}), false),
+        (json!({"apis": {"wiki": {"resource": "https://wiki.example/api", "allow": ["staff"]}}}), false),
+        (json!({"logins": {"requireMfa": true}}), false),
+        (json!({"directories": {"spare": disabled}}), false),
+        (json!({"directories": {"corp": {"baseDn": "dc=other"}}}), false),
+        (json!({"directories": {"corp": {"enabled": false}}}), true),
+        (json!({"groups": {"staff": {"roles": ["viewer"]}}}), true),
+    ] {
+        let input = serde_json::from_value(json!({"settings": settings})).unwrap();
+        let change = DraftedChange::Tenant(input, PutTenantQuery::default());
+        let effect =
+            Box::pin(world.state.control_plane.predict_access(&author, &acme, change)).await.unwrap();
+        assert_eq!(!effect.is_none(), counts, "{settings}: {effect:?}");
+    }
+    world.sql("ALTER TABLE lost RENAME TO organization_members").await;
+    world.end().await;
+}
+
+#[tokio::test]
+async fn the_console_asks_before_accounts_that_do_not_exist_yet_get_in() {
+    const ORGANIZATIONS: &str = "/tenants/acme/do/enable_organizations";
+    const LOGINS: &str = "/tenants/acme/logins";
+    let world = World::with_console().await;
+    world.set(json!({"selfRegistration": false})).await;
+    world.put_client("acme", "payroll", json!({"access": {"allow": ["staff"]}})).await;
+    let (mut root, _) = world.in_console("local", ROOT).await;
+    for (path, fields, words) in [
+        (ORGANIZATIONS, vec![], "accounts that organizations create can use it"),
+        (LOGINS, vec![("settings.selfRegistration", "true")], "anybody can register and then use it"),
+    ] {
+        let form = root.visit(path).await;
+        let question = root.send_unconfirmed(path, &form, &fields).await;
+        question.says(200, &format!("<strong>web</strong>: {words}"));
+        assert!(!question.text().contains("payroll"));
+        root.send_unconfirmed(path, &question, &[]).await.says(200, r#"class="notice""#);
+    }
+
+    // Closing the registration lets nobody in. Its revert does.
+    let form = root.visit(LOGINS).await;
+    let closed = root.send_unconfirmed(LOGINS, &form, &[("settings.selfRegistration", "")]).await;
+    let change = closed.link("Undo…");
+    let form = root.visit(&change).await;
+    root.send_unconfirmed(&change, &form, &[]).await.says(200, "anybody can register and then use it");
     world.end().await;
 }

@@ -67,7 +67,7 @@ async fn a_new_provider_is_tested_unsaved_and_offered_at_the_ticked_applications
 
     world.clock.advance(Duration::from_secs(11 * 60));
     let late = root.send_to("/tenants/acme/providers/late?new=okta", &logins, &fields(SECRET, "test")).await;
-    late.says(403, "needs a fresh login");
+    late.asks_for_login();
     let tests = "SELECT count(*) FROM audit_events WHERE action = 'provider.test' AND target LIKE 'okta _%'";
     assert_eq!(world.count(tests).await, 2);
     world.end().await;
@@ -297,9 +297,8 @@ async fn an_old_login_connects_no_application() {
     let (mut root, _) = world.in_console("local", ROOT).await;
     let form = root.visit(CONNECT).await;
     world.clock.advance(Duration::from_secs(31 * 60));
-    root.send_to(CONNECT, &form, &[("client_id", "robot")]).await.says(403, "needs a fresh login");
+    root.send_to(CONNECT, &form, &[("client_id", "robot")]).await.asks_for_login();
     assert!(stored(&world, "/clients/robot").await["client_id"].is_null());
-    assert_eq!(root.visit(CONNECT).await.url.path(), "/t/local/login");
     world.end().await;
 }
 

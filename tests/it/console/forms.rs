@@ -5,7 +5,6 @@ use std::time::Duration;
 use serde_json::{Value, json};
 
 use super::{ROOT, with_console};
-use crate::roles::tenant_roles::AUDITOR;
 use crate::world::World;
 
 const SETTINGS: &str = "/tenants/acme";
@@ -127,29 +126,6 @@ async fn a_new_issuer_is_saved_only_after_a_confirmation() {
 }
 
 #[tokio::test]
-async fn a_form_opens_after_a_recent_login_and_leaves_time_to_fill_it_in() {
-    let world = World::with_console().await;
-    world.holder_of(AUDITOR).await;
-    let (mut auditor, _) = world.in_console("acme", "sys.tenant-auditor@example.com").await;
-    let (mut root, _) = world.in_console("local", ROOT).await;
-    let form = root.visit(SETTINGS).await;
-    world.clock.advance(Duration::from_secs(20 * 60));
-    auditor.visit(SETTINGS).await.says(200, "Password policy");
-    assert_eq!(root.visit(SETTINGS).await.url.path(), "/t/local/login");
-
-    let change = [("settings.passwordPolicy.minLength", "14")];
-    root.send_to("/tenants/local", &form, &change).await.says(403, "needs a fresh login");
-    let saved = root.send_to(SETTINGS, &form, &change).await;
-    saved.says(200, SAVED);
-    assert_eq!(stored(&world, "").await["settings"]["passwordPolicy"]["minLength"], 14);
-    let change = [("settings.passwordPolicy.minLength", "15")];
-    root.send_to(SETTINGS, &saved, &change).await.says(403, "needs a fresh login");
-    world.clock.advance(Duration::from_secs(11 * 60));
-    root.send_to(SETTINGS, &form, &change).await.says(403, "needs a fresh login");
-    world.end().await;
-}
-
-#[tokio::test]
 async fn an_old_login_changes_only_the_harmless_fields_of_an_application() {
     let world = World::with_console().await;
     let client = json!({"redirect_uris": ["https://app.example/back"]});
@@ -162,7 +138,7 @@ async fn an_old_login_changes_only_the_harmless_fields_of_an_application() {
         (APP_PROTOCOL, &protocol, ("client_type", "confidential")),
         (APP, &form, ("redirect_uris", "https://other.example/back")),
     ] {
-        root.send_to(path, page, &[change]).await.says(403, "needs a fresh login");
+        root.send_to(path, page, &[change]).await.asks_for_login();
     }
     assert_eq!(stored(&world, "/clients/app").await, before);
     root.send_to(APP, &form, &[("name", "Payroll")]).await.says(200, SAVED);

@@ -6,6 +6,7 @@ mod access;
 mod access_question;
 mod applications;
 mod cluster;
+mod confirmations;
 mod connections;
 mod controls;
 mod crawl;
@@ -15,6 +16,7 @@ mod documents;
 mod domain;
 mod first_day;
 mod forms;
+mod kept_forms;
 mod key_import;
 mod managed_by_files;
 mod mfa;
@@ -125,6 +127,13 @@ impl PageBrowser<'_> {
 }
 
 impl VisitedPage {
+    /// This is the login that the console wants before a write.
+    #[track_caller]
+    fn asks_for_login(&self) {
+        assert_eq!(self.url.path(), "/t/local/login", "{}", self.text());
+        self.says(200, "Confirm it's you");
+    }
+
     #[track_caller]
     fn says(&self, status: u16, words: &str) {
         let text = self.text();

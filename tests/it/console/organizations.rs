@@ -126,7 +126,7 @@ async fn members_of_unknown_origin_are_reviewed_in_the_console() {
     form.says(200, "hank@globex.example");
     let marked = root.send_to(REVIEW, &form, &[("do", "origin_organization"), ("user", hank.as_str())]).await;
     marked.says(200, "The origin of the selected accounts is saved");
-    assert!(!marked.text().contains("hank@globex.example"));
+    assert!(!root.visit(REVIEW).await.text().contains("hank@globex.example"));
     root.visit(&format!("/tenants/acme/people/{hank}")).await.says(200, "<dd>An organization");
     let corrected = root.fill_in(&format!("/tenants/acme/do/origin_tenant?of={hank}"), &[]).await;
     corrected.says(200, "<dd>This tenant");

@@ -20,6 +20,7 @@ use super::error::hook_message;
 use super::html_page::{HtmlPage, alert_text, set_retry_after};
 use super::page_request::PageRequest;
 use crate::api::social::start_path;
+use crate::pages::login::console_login::reason_of_fresh_login;
 use crate::pages::login::last_way;
 use crate::pages::login::return_cookie::keep_return;
 use crate::server::cookies;
@@ -94,11 +95,13 @@ impl FormPage {
     fn show_with(&self, name: &str, values: Value, status: StatusCode, alert: &str) -> Result<Response> {
         let Self { request: visit, tenant: hosted } = self;
         let here = visit.link_to(name);
+        let reason = reason_of_fresh_login(visit).filter(|_| name == "login");
+        let title = if reason.is_some() { "fresh_console" } else { name };
         let page = HtmlPage {
             status,
             alert: Some(alert).filter(|text| !text.is_empty()),
             here: Some(&here),
-            ..visit.page(Some(hosted), &format!("{name}_title"))
+            ..visit.page(Some(hosted), &format!("{title}_title"))
         };
         let bound = &visit.form_cookie;
         let last_way = last_way::read(self);
@@ -116,6 +119,7 @@ impl FormPage {
         let has_passkey = values.get_attr("passkey").is_ok_and(|options| options.is_true());
         let is_crowded = providers.len() + usize::from(has_passkey) > BUTTONS_ABOVE_FORM;
         let around = context! {
+            fresh_reason => reason,
             by_password,
             by_mail,
             by_company,

@@ -7,7 +7,7 @@ use hellojohn_domain::login::return_to::ReturnTo;
 use hellojohn_service::access::AccessRefusal;
 use hellojohn_service::audit::Requester;
 use hellojohn_service::{Code, Error};
-use url::form_urlencoded::Serializer;
+use url::form_urlencoded::{self, Serializer};
 
 use crate::ApiResult;
 use crate::api::oauth2;
@@ -15,6 +15,18 @@ use crate::pages::frame::page_request::PageRequest;
 use crate::server::extract::Extracted;
 use crate::server::redirect::redirect;
 use crate::server::state::AppState;
+
+/// The name of the text that says why the console wants a new login, if the page leads there for that.
+pub(crate) fn reason_of_fresh_login(request: &PageRequest) -> Option<&'static str> {
+    let (path, query) = request.return_to.as_ref()?.as_str().split_once('?')?;
+    let value = |wanted: &str| form_urlencoded::parse(query.as_bytes()).find(|(name, _)| name == wanted);
+    let keeps_form = value("next").is_some_and(|(_, next)| next.starts_with("/kept?"));
+    (path.ends_with("/login/console") && value("fresh").is_some()).then_some(if keeps_form {
+        "fresh_console_form"
+    } else {
+        "fresh_console_step"
+    })
+}
 
 pub(crate) async fn hand_over(
     State(state): State<AppState>,

@@ -59,7 +59,7 @@ async fn the_ticked_uris_replace_the_wildcards_after_a_recent_login() {
     let ticked = [("redirect_uris", CART)];
     let (mut late, _) = world.in_console("local", ROOT).await;
     world.clock.advance(Duration::from_secs(11 * 60));
-    late.fill_in(TAB, &ticked).await.says(403, "needs a fresh login");
+    late.fill_in(TAB, &ticked).await.asks_for_login();
 
     let (mut root, _) = world.in_console("local", ROOT).await;
     let page = root.visit(TAB).await;

@@ -1,0 +1,56 @@
+//! What the console says after a form.
+
+use serde_json::json;
+
+use super::ROOT;
+use crate::world::World;
+use crate::world::page_browser::VisitedPage;
+
+/// The content of the page's confirmation.
+fn notice_of(page: &VisitedPage) -> String {
+    let text = page.text();
+    let (_, rest) = text.split_once(r#"<p class="notice" role="status">"#).unwrap();
+    rest.split("</p>").next().unwrap().to_owned()
+}
+
+#[tokio::test]
+async fn a_confirmation_names_the_changed_fields_and_leads_to_their_revert() {
+    const WEB: &str = "/tenants/acme/applications/web";
+    let world = World::with_console().await;
+    let (mut root, _) = world.in_console("local", ROOT).await;
+    let saved =
+        root.fill_in(WEB, &[("name", "Payroll"), ("redirect_uris", "https://payroll.example/back")]).await;
+    let notice = notice_of(&saved);
+    assert!(notice.starts_with("Your changes are saved: ") && notice.contains("Redirect URIs"), "{notice}");
+
+    // A link chooses at most a fixed text, and the details belong to one page of one session.
+    let elsewhere = root.visit("/tenants/acme/groups?done=saved&names=Call+555").await;
+    assert_eq!(notice_of(&elsewhere), "Your changes are saved.");
+    let (mut other, _) = world.in_console("local", ROOT).await;
+    other.jar.insert("__Host-hj_console_done".to_owned(), root.jar["__Host-hj_console_done"].clone());
+    assert_eq!(notice_of(&other.visit(&format!("{WEB}?done=saved")).await), "Your changes are saved.");
+
+    root.fill_in(&saved.link("Undo…"), &[]).await.says(200, "<strong>web:</strong> The change is reverted");
+    assert_ne!(
+        world.get("/v1/admin/tenants/acme/clients/web", &world.root()).await.json()["name"],
+        "Payroll"
+    );
+    world.end().await;
+}
+
+#[tokio::test]
+async fn a_confirmation_says_what_became_of_a_user() {
+    let world = World::with_console().await;
+    world.set(json!({"groups": {"finance": {}}})).await;
+    let (mut root, _) = world.in_console("local", ROOT).await;
+    let id = world.session("acme", "ann@example.com").await.claims().sub;
+    world.sql("UPDATE users SET email_verified = true, given_name = '<Ann>' WHERE tenant = 'acme'").await;
+    let page = format!("/tenants/acme/people/{id}");
+    let added = notice_of(&root.fill_in(&page, &[("add", "finance"), ("until", "2027-02-01")]).await);
+    assert!(added.contains("&lt;Ann&gt; is in finance until <time datetime=\"2027-02-01"), "{added}");
+    let removed = root.fill_in("/tenants/acme/groups/finance", &[("remove", &id)]).await;
+    assert_eq!(notice_of(&removed), "Your changes are saved. &lt;Ann&gt; is removed from finance.");
+    let deleted = root.fill_in(&format!("/tenants/acme/do/delete_person?of={id}"), &[]).await;
+    assert_eq!(notice_of(&deleted), "<strong>&lt;Ann&gt;:</strong> The account was deleted.");
+    world.end().await;
+}

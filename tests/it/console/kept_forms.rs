@@ -1,0 +1,89 @@
+//! Forms open after an old login. Saving one leads through a login, and keeps it meanwhile.
+
+use std::time::Duration;
+
+use super::ROOT;
+use crate::world::World;
+
+const ACCESS: &str = "/tenants/acme/applications/web/access";
+const SETTINGS: &str = "/tenants/acme";
+const LENGTH: &str = "settings.passwordPolicy.minLength";
+const GONE: &str = "was sent already, has expired, or belongs to another login";
+const OLD: Duration = Duration::from_secs(11 * 60);
+
+async fn stored_length(world: &World) -> Option<u64> {
+    let tenant = world.get("/v1/admin/tenants/acme", &world.root()).await.json();
+    tenant["settings"]["passwordPolicy"]["minLength"].as_u64()
+}
+
+#[tokio::test]
+async fn a_form_opens_after_an_old_login_and_is_kept_through_the_next() {
+    let world = World::with_console().await;
+    let (mut root, _) = world.in_console("local", ROOT).await;
+    world.clock.advance(OLD);
+    for page in ["/logins", "/applications/web", "/connect/web", "/webhooks/_new", "/do/delete_tenant"] {
+        let opened = root.visit(&format!("{SETTINGS}{page}")).await;
+        assert!(opened.answer.status == 200 && opened.url.path().ends_with(page), "{}", opened.url);
+    }
+    // Far more than a cookie holds.
+    let long = "hunter2 ".repeat(10_000);
+    let login = root.fill_in(SETTINGS, &[(LENGTH, "14"), ("padding", &long)]).await;
+    login.asks_for_login();
+    login.says(200, "What you entered is kept");
+    assert_eq!(world.count("SELECT count(*) FROM kept_forms WHERE sealed NOT LIKE '%hunter2%'").await, 1);
+
+    let kept = root.log_in_at(&login, ROOT).await;
+    let link = format!("/kept?{}", kept.url.query().unwrap());
+    for page in [&kept, &root.visit(&link).await] {
+        page.says(200, "<li>Minimum length</li>");
+    }
+    assert_eq!(stored_length(&world).await, None, "only a click saves");
+    root.send_to("/tenants/local", &kept, &[]).await.says(403, "This form has expired");
+    root.send_to(SETTINGS, &kept, &[]).await.says(200, "Your changes are saved");
+    assert_eq!(stored_length(&world).await, Some(14));
+    root.send_to(SETTINGS, &kept, &[]).await.says(403, "This form has expired");
+    root.visit(&link).await.says(200, GONE);
+    world.end().await;
+}
+
+#[tokio::test]
+async fn a_kept_form_still_gets_its_question_and_expires() {
+    let world = World::with_console().await;
+    world.register("acme", "ann@example.com").await;
+    let (mut root, _) = world.in_console("local", ROOT).await;
+    world.clock.advance(OLD);
+    let login = root.fill_in(ACCESS, &[("who", "only"), ("chosen", "staff")]).await;
+    let kept = root.log_in_at(&login, ROOT).await;
+    let question = root.send_unconfirmed(ACCESS, &kept, &[]).await;
+    question.says(200, "1 user loses access");
+    world.clock.advance(Duration::from_secs(31 * 60));
+    root.send_unconfirmed(ACCESS, &question, &[]).await.says(403, "This form has expired");
+
+    let form = root.visit(SETTINGS).await;
+    for _ in 0..10 {
+        root.send_unconfirmed(SETTINGS, &form, &[(LENGTH, "14")]).await.asks_for_login();
+    }
+    assert_eq!(world.count("SELECT count(*) FROM kept_forms").await, 8);
+    world.end().await;
+}
+
+#[tokio::test]
+async fn a_kept_form_reaches_no_other_user_and_no_other_browser() {
+    let world = World::with_console().await;
+    world.register("local", "eve@example.com").await;
+    world.sql("UPDATE users SET sys_admin = true").await;
+    let (mut root, _) = world.in_console("local", ROOT).await;
+    world.clock.advance(OLD);
+    let mut thief = root.clone();
+    thief.fill_in(SETTINGS, &[(LENGTH, "8")]).await.asks_for_login();
+    let planted = &thief.jar["__Host-hj_console_forms"];
+    root.visit(&format!("/kept?form={planted}")).await.says(200, GONE);
+
+    let login = root.fill_in(SETTINGS, &[(LENGTH, "14")]).await;
+    let id = root.jar["__Host-hj_console_forms"].clone();
+    let of_eve = root.log_in_at(&login, "eve@example.com").await;
+    of_eve.says(200, GONE);
+    root.send_to(SETTINGS, &of_eve, &[("confirmed_form", &id)]).await.says(403, "This form has expired");
+    assert_eq!(stored_length(&world).await, None);
+    world.end().await;
+}
