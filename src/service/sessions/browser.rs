@@ -273,7 +273,7 @@ impl Sessions {
         successor: &NewBrowserSession,
     ) {
         let Some(former) = sessions.of(successor.token.tenant()) else { return };
-        if let Err(error) = self.replace_browser_session(requester, former, &successor.token).await {
+        if let Err(error) = self.replace_browser_session(requester, former, successor).await {
             tracing::warn!(?error, "the former browser session could not be ended after a login");
         }
     }
@@ -282,16 +282,19 @@ impl Sessions {
         &self,
         requester: &Requester,
         former: &OpaqueToken,
-        successor: &OpaqueToken,
+        successor: &NewBrowserSession,
     ) -> Result<()> {
         let Some((mut work, session)) = self.find_browser_session(former).await? else { return Ok(()) };
-        let (successor, now) = (TokenHash(successor.hash()), self.0.clock.now());
+        let is_same_user = successor.admitted.login.user.id == session.user_id;
+        let (successor, now) = (TokenHash(successor.token.hash()), self.0.clock.now());
         // Locks the account first, to prevent a deadlock with code that ends all its sessions.
         work.users().find_for_update(session.user_id).await?;
         Box::pin(self.close_protected_sites(&mut work, &session, &successor)).await?;
         if work.browser_sessions().replace(&session, &successor, now).await? {
-            let event = logout_event(requester, &session.tenant, session.user_id, session.id);
-            self.0.stores.commit_with_audit(work, &[event]).await?;
+            // A user who logs in again has not logged out.
+            let event = (!is_same_user)
+                .then(|| logout_event(requester, &session.tenant, session.user_id, session.id));
+            self.0.stores.commit_with_audit(work, event.as_slice()).await?;
         }
         Ok(())
     }
