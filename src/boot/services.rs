@@ -477,6 +477,7 @@ impl Services {
             settings: OAuthSettings::new(&config),
             marker,
             proxy_sealer: StateSealer::new(&config.keys.secretbox_keys(), b"hellojohn/forward-auth/v1")?,
+            step_sealer: StateSealer::new(&config.keys.secretbox_keys(), b"hellojohn/page-step/v1")?,
             clock: Arc::clone(&clock),
             rng: Arc::clone(&rng),
         });

@@ -87,6 +87,7 @@ pub fn surface() -> Surface<AppState> {
     let logs_in_by_mail = Auth::public(&[MailedToken, SecondFactor], &[SessionCookie, MfaToken]);
     let joins = Auth::public(&[MailedToken, Passkey, SecondFactor], &[SessionCookie, MfaToken]);
     let registers = Auth::public(&[Password], &[SessionCookie, MfaToken]);
+    let offers_session = Auth::public(&[SessionCookie], &[]);
     let shows_login = Auth::public(&[MfaToken, SessionCookie], &[]);
     let finishes_login = Auth::public(
         &[MfaToken, SecondFactor, MailedToken, RecoveryLink],
@@ -107,7 +108,7 @@ pub fn surface() -> Surface<AppState> {
     Surface::new()
         .route(Get, "/", User, Auth::ANONYMOUS, PageHandler::plain(home::show))
         .route(Get, "/t/{slug}", User, Auth::ANONYMOUS, PageHandler::plain(home::show))
-        .form_page(tenant_paths!("/login"), [Auth::ANONYMOUS, logs_in], login::show, login::submit)
+        .form_page(tenant_paths!("/login"), [offers_session, logs_in], login::show, login::submit)
         .route(
             Get,
             "/t/{slug}/login/console",
@@ -117,13 +118,13 @@ pub fn surface() -> Surface<AppState> {
         )
         .form_page(
             tenant_paths!("/code"),
-            [Auth::ANONYMOUS, logs_in_by_mail],
+            [offers_session, logs_in_by_mail],
             login::mail_code::show,
             login::mail_code::submit,
         )
         .form_page(
             tenant_paths!("/register"),
-            [Auth::ANONYMOUS, registers],
+            [offers_session, registers],
             registration::register::show,
             registration::register::submit,
         )
@@ -154,7 +155,7 @@ pub fn surface() -> Surface<AppState> {
         )
         .form_page(
             tenant_paths!("/reset"),
-            [reads_link, joins],
+            [Auth::public(&[MailedToken, SessionCookie], &[]), joins],
             registration::reset::show,
             registration::reset::set,
         )

@@ -153,6 +153,7 @@ async fn go_on(
         Some(token) => login_service.sessions().browser_user(token, requester.ip).await?,
         None => None,
     };
+    visit.asks_again = login.is_some() || params.get("fresh").is_some();
     let outcome = saml
         .continue_sso(
             &requester,

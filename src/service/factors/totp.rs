@@ -1,9 +1,10 @@
 //! Codes of an authenticator (RFC 6238).
 
 use hellojohn_control::Slug;
+use hellojohn_control::documents::Tenant;
 use hellojohn_crypto::secret::SecretString;
 use hellojohn_crypto::totp::{TimeStep, TotpSecret};
-use hellojohn_domain::accounts::user::UserId;
+use hellojohn_domain::accounts::user::{User, UserId};
 use hellojohn_domain::factors::mfa::{
     AMR_MFA, AMR_OTP, ENROLMENT_TTL, FactorId, SealedTotpSecret, TotpCode, TotpEnrolment,
 };
@@ -17,13 +18,25 @@ use crate::{Code, Error, Result};
 
 pub(crate) struct TotpKind;
 
-/// A new TOTP secret, which is shown once.
+/// A TOTP secret that waits for its first code.
 #[derive(Debug)]
 pub struct NewTotpSecret {
+    /// Names the enrolment.
+    pub id: FactorId,
     /// The secret for typing.
     pub secret_base32: SecretString,
     /// The URL for the QR code.
     pub otpauth_url: SecretString,
+}
+
+impl NewTotpSecret {
+    fn new(id: FactorId, secret: &TotpSecret, tenant: &Tenant, user: &User) -> Self {
+        Self {
+            id,
+            secret_base32: secret.base32(),
+            otpauth_url: secret.otpauth_url(&tenant.name, user.label()),
+        }
+    }
 }
 
 impl SecondFactor for TotpKind {
@@ -52,10 +65,7 @@ impl SecondFactor for TotpKind {
         };
         let key_ids = parts.sealer.key_ids();
         account.work.totp().enrol(user.id, &enrolment, &key_ids).await?;
-        Ok(NewTotpSecret {
-            secret_base32: secret.base32(),
-            otpauth_url: secret.otpauth_url(&tenant.name, user.label()),
-        })
+        Ok(NewTotpSecret::new(enrolment.id, &secret, tenant, user))
     }
 
     async fn challenge(account: &mut FactorAccount<'_>, _: &SecretString) -> Result<Option<()>> {
@@ -96,6 +106,22 @@ impl SecondFactors {
 }
 
 impl TotpKind {
+    /// The secret of the enrolment `id`, as long as its first code would activate it.
+    pub(crate) async fn find_waiting(
+        account: &mut FactorAccount<'_>,
+        id: FactorId,
+    ) -> Result<Option<NewTotpSecret>> {
+        let FactorAccount { parts, work, tenant, user, totp, .. } = account;
+        let active = totp.as_ref().map(|active| active.id);
+        let found = work.totp().find_enrolment(user.id, parts.clock.now()).await?;
+        let Some(enrolment) = found.filter(|found| found.id == id && found.replaces == active) else {
+            return Ok(None);
+        };
+        let secret =
+            parts.sealer.open_totp(&tenant.slug, user.id, &enrolment.secret).map_err(Error::internal)?;
+        Ok(Some(NewTotpSecret::new(id, &secret, tenant, user)))
+    }
+
     /// Checks the first code of a waiting secret. Counts a wrong one for the enrolment only: the user knows the secret, so this is
     /// no guess.
     ///

@@ -54,7 +54,7 @@ pub use mail_code::{MailCodeLogin, MailCodeOutcome, ProvenNewcomer};
 pub use methods::LoginMethod;
 pub use password::Credentials;
 pub use password::demanded::NewPasswordAnswer;
-pub use pending_login::{CompletedLogin, MfaRequired, PendingLoginAnswer};
+pub use pending_login::{CompletedLogin, MfaRequired, PendingLoginAnswer, PendingLoginStep};
 pub use sequence::LoginOutcome;
 pub use terms::TermsAnswer;
 

@@ -63,6 +63,14 @@ pub struct CompletedLogin {
     pub device: Option<OpaqueToken>,
 }
 
+/// The step at which a pending login stands.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum PendingLoginStep {
+    SecondFactor,
+    NewPassword,
+    Terms,
+}
+
 /// What a pending login waits for.
 pub(super) enum AwaitedStep {
     SecondFactor,
@@ -144,6 +152,23 @@ impl LoginService {
         work.pending_logins().insert(&TokenHash(token.hash()), &login).await?;
         self.0.stores.commit_with_audit(work, events).await?;
         Ok(token)
+    }
+
+    /// The step that the login of this token waits for. `None` if the login is over.
+    ///
+    /// # Errors
+    /// `storage_unavailable`.
+    pub async fn find_pending_step(&self, token: &SecretString) -> Result<Option<PendingLoginStep>> {
+        let Ok(token) = OpaqueToken::parse_of(TokenKind::Mfa, token.expose()) else { return Ok(None) };
+        let Some(entry) = self.0.plane.view().tenant(token.tenant()).cloned() else { return Ok(None) };
+        let mut work = self.0.stores.read(&entry.tenant).await?;
+        let login = work.pending_logins().find(&TokenHash(token.hash()), self.0.clock.now()).await?;
+        work.commit().await?;
+        Ok(login.map(|login| match (&login.second_amr, &login.terms_factor) {
+            (Some(_), _) => PendingLoginStep::NewPassword,
+            (None, Some(_)) => PendingLoginStep::Terms,
+            (None, None) => PendingLoginStep::SecondFactor,
+        }))
     }
 
     /// Finishes a pending login, with tokens or a browser session.

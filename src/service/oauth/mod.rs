@@ -17,6 +17,7 @@ mod csrf_token;
 mod forward_auth;
 mod grants;
 mod introspect;
+mod kept_value;
 mod logout;
 mod page_tenant;
 mod params;
@@ -57,6 +58,7 @@ use hellojohn_domain::runtime::clock::Clock;
 use hellojohn_domain::runtime::opaque_arc::OpaqueArc;
 use hellojohn_domain::runtime::rng::Rng;
 pub use introspect::{Introspection, IntrospectionCaller};
+pub use kept_value::KEPT_VALUE_TTL;
 pub use logout::{LogoutInput, LogoutOutcome};
 pub use page_tenant::PageTenant;
 pub use params::{ParameterError, Params};
@@ -134,6 +136,8 @@ pub struct OAuthParts {
     pub marker: TimestampSigner,
     /// Encrypts the cookies and states of forward auth.
     pub proxy_sealer: StateSealer,
+    /// Encrypts what a browser keeps for a step of the hosted pages.
+    pub step_sealer: StateSealer,
     /// The time.
     pub clock: Arc<dyn Clock>,
     /// Randomness.

@@ -9,7 +9,7 @@ use hellojohn_control::documents::{Client, ClientOrganizations};
 use hellojohn_crypto::recovery_code::RecoveryCodeForm;
 use hellojohn_crypto::webauthn::PasskeyAnswer;
 use hellojohn_domain::accounts::user::User;
-use hellojohn_domain::factors::mfa::{RECENT_LOGIN, TotpCode};
+use hellojohn_domain::factors::mfa::{FactorId, RECENT_LOGIN, TotpCode};
 use hellojohn_domain::login::provider_mfa::counts_as_mfa;
 use hellojohn_domain::organizations::OrganizationRef;
 use hellojohn_store::UnitOfWork;
@@ -84,6 +84,24 @@ impl OwnAccountService {
         let event = event(requester, AccountAction::MfaEnrol, &token_user, &principal);
         self.0.stores.commit_with_audit(work, &[event]).await?;
         Ok(secret)
+    }
+
+    /// The secret of the enrolment `id`, if it still waits. The caller must know that this browser has begun it, because a
+    /// stolen session must not read the secret.
+    ///
+    /// # Errors
+    /// `invalid_token`, `storage_unavailable`.
+    pub async fn find_waiting_totp(
+        &self,
+        login: &BrowserUser,
+        id: FactorId,
+    ) -> Result<Option<NewTotpSecret>> {
+        let (token_user, mut work) = self.begin(&login.principal()).await?;
+        let entry = self.0.plane.view().tenant(&token_user.tenant).cloned().ok_or(Code::InvalidToken)?;
+        let mut account = self.0.factors.of_account(&mut work, &entry.tenant, &login.user).await?;
+        let waiting = TotpKind::find_waiting(&mut account, id).await?;
+        work.rollback();
+        Ok(waiting)
     }
 
     /// Activates the waiting secret. The session may be older by now: only a user who was allowed to create the secret knows it.

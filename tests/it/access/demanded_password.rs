@@ -21,7 +21,7 @@ impl World {
         self.ask("PATCH", &path, &self.root(), patch).await
     }
 
-    pub(super) async fn demand_password(&self, email: &str) {
+    pub(crate) async fn demand_password(&self, email: &str) {
         self.wait_for_newest_format().await;
         let edited = self.edit_user_of(email, json!({"must_change_password": true})).await;
         assert_eq!(edited.json()["user"]["must_change_password"], true, "{}", edited.text());

@@ -15,7 +15,7 @@ const NEW: &str = "quartz lantern meadow";
 const ACCEPTANCES: &str = "SELECT count(*) FROM terms_acceptances";
 
 impl World {
-    pub(super) async fn set_terms(&self, version: Option<&str>) {
+    pub(crate) async fn set_terms(&self, version: Option<&str>) {
         self.wait_for_newest_format().await;
         self.set(json!({"terms": version.map(|version| json!({"version": version, "url": URL}))})).await;
     }

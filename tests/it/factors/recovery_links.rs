@@ -5,7 +5,6 @@ use std::time::Duration;
 use serde_json::{Value, json};
 
 use crate::access::ADA;
-use crate::harness::markup::after;
 use crate::roles::tenant_roles::{AUDITOR, SUPPORT};
 use crate::world::mailing::Mailing;
 use crate::world::page_browser::{PageBrowser, VisitedPage};
@@ -88,7 +87,7 @@ async fn a_recovery_link_replaces_one_second_factor_once_and_never_the_first() {
     let security = browser.go_on(&sent).await;
     assert!(security.text().contains("Replace your lost device"), "{}", security.text());
     let shown = browser.submit(&security, &[("do", "enrol")]).await;
-    let otpauth = after(&shown.text(), "name=\"otpauth\" value=\"").unwrap();
+    let otpauth = shown.link("The app is on this device");
     let secret = otpauth.split("secret=").nth(1).unwrap().split('&').next().unwrap();
     let saved = browser.submit(&shown, &[("do", "verify"), ("code", &world.next_code(secret))]).await;
     assert_eq!(saved.answer.status, 200, "{}", saved.text());

@@ -17,7 +17,7 @@ use crate::world::{PASSWORD, TokenPair, World, text_of};
 const TITLE: &str = "Set up MFA";
 
 fn secret_on(page: &VisitedPage) -> String {
-    let link: url::Url = page.after("name=\"otpauth\" value=\"").parse().unwrap();
+    let link: url::Url = page.link("The app is on this device").parse().unwrap();
     link.query_pairs().find(|(name, _)| name == "secret").unwrap().1.into_owned()
 }
 
@@ -31,7 +31,8 @@ impl PageBrowser<'_> {
         assert_eq!(wrong.answer.status, 401);
         assert!(self.code_for("openid").await.is_none());
         let codes = self.submit(&wrong, &[("do", "verify"), ("code", &world.next_code(&secret))]).await;
-        self.open(codes.leads_to(&codes.link("I've saved them")).as_str()).await
+        let saved = self.click(&codes, "I've saved them").await;
+        self.follow(&saved).await
     }
 }
 
@@ -87,7 +88,8 @@ async fn an_essential_acr_offers_the_set_up_after_a_fresh_login() {
     page.shows(200, TITLE);
     let page = ann.submit(&page, &[("do", "enrol")]).await;
     let codes = ann.submit(&page, &[("do", "verify"), ("code", &world.next_code(&secret_on(&page)))]).await;
-    let back = ann.open(codes.leads_to(&codes.link("I've saved them")).as_str()).await;
+    let saved = ann.click(&codes, "I've saved them").await;
+    let back = ann.follow(&saved).await;
     let code = ann.follow(&back).await.sent("code").unwrap();
     assert_eq!(TokenPair::of(&world.redeem(&code, &[]).await).claims().acr.as_deref(), Some("loa:2"));
     mailing.end().await;

@@ -56,9 +56,14 @@ impl Texting {
 
     async fn enrol(&self) {
         let mut ann = self.ann().await;
-        self.ask_for(&mut ann, "+34 600-12 34 56").await.shows(200, "Enter the code");
+        let sent = self.ask_for(&mut ann, "+34 600-12 34 56").await;
+        sent.shows(200, "Enter the code");
+        ann.reload(&sent).await.shows(200, "Enter the code");
         let code = self.posted(1, 0).await.code();
-        ann.use_page(PHONE, &[("do", "confirm"), ("code", &code)]).await.shows(200, "Your recovery codes");
+        let codes = ann.use_page(PHONE, &[("do", "confirm"), ("code", &code)]).await;
+        codes.shows(200, "Your recovery codes");
+        ann.reload(&codes).await.shows(200, "Your recovery codes");
+        assert!(!ann.reload(&sent).await.text().contains("name=\"code\""));
     }
 }
 
@@ -70,7 +75,9 @@ async fn a_texted_code_is_the_second_factor_of_its_own_login_and_never_of_an_adm
     let (mut ann, mut other) = (world.visitor(), world.visitor());
     let (page, others) = (ann.reach_second_step().await, other.reach_second_step().await);
     assert!(!page.text().contains(NUMBER));
-    ann.submit(&page, &[("do", "sms")]).await.shows(200, "Enter the code we texted");
+    let texted = ann.submit(&page, &[("do", "sms")]).await;
+    texted.shows(200, "Enter the code we texted");
+    ann.reload(&texted).await.shows(200, "Enter the code we texted");
     assert_eq!(ann.submit(&page, &[("do", "sms")]).await.answer.status, 429);
     let code = texting.posted(2, 0).await.code();
     assert_eq!(other.submit(&others, &[("code", &code)]).await.answer.status, 401);

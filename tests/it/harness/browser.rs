@@ -165,6 +165,24 @@ impl Browser {
         self.command(Method::POST, "/back", json!({})).await;
     }
 
+    /// Uses the reload button.
+    pub(crate) async fn reload(&self) {
+        self.command(Method::POST, "/refresh", json!({})).await;
+    }
+
+    /// Opens a new tab and switches to it. Returns the handle of the tab that was left.
+    pub(crate) async fn open_tab(&self) -> Value {
+        let left = self.command(Method::GET, "/window", Value::Null).await;
+        let opened = self.command(Method::POST, "/window/new", json!({"type": "tab"})).await;
+        self.switch_to(&opened["handle"]).await;
+        left
+    }
+
+    pub(crate) async fn switch_to(&self, tab: &Value) {
+        self.command(Method::POST, "/window", json!({"handle": tab})).await;
+        self.devtools("Emulation.setFocusEmulationEnabled", json!({"enabled": true})).await;
+    }
+
     /// Deletes all cookies, as some browsers do with tabs that nobody uses.
     pub(crate) async fn forget_cookies(&self) {
         self.devtools("Network.clearBrowserCookies", json!({})).await;

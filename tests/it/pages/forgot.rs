@@ -114,6 +114,7 @@ async fn a_confirmed_address_leads_on() {
         let page = browser.open(&format!("/verify-email?token={token}")).await;
         let done = browser.post(&page.action(), &[], &[("token", &token)]).await;
         assert!(done.link(words).starts_with(target), "{}", done.text());
+        assert_eq!(browser.reload(&done).await.link(words), done.link(words));
     }
     mailing.end().await;
 }

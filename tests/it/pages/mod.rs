@@ -21,3 +21,4 @@ mod repeated;
 mod security;
 mod sessions;
 mod stay;
+mod steps;

@@ -56,7 +56,7 @@ async fn a_form_is_finished_when_its_sender_has_gone() {
     world.end().await;
 }
 
-/// Recovery codes are shown again for half a minute; later the page says how to get new ones.
+/// Recovery codes are shown again until the user has saved them; later the page says how to get new ones.
 #[tokio::test]
 async fn nobody_misses_the_recovery_codes() {
     let world = World::with_apps().await;
@@ -65,8 +65,8 @@ async fn nobody_misses_the_recovery_codes() {
     ann.sit(ANN).await;
     let page = set_up(&mut ann).await;
     let (action, token, code) = (page.action(), page.token(), world.next_code(&secret(&page)));
-    let (link, began) = (page.after("name=\"otpauth\" value=\""), page.after("name=\"began\" value=\""));
-    let hidden = [("otpauth", link.as_str()), ("began", began.as_str()), ("do", "verify")];
+    let began = page.after("name=\"began\" value=\"");
+    let hidden = [("began", began.as_str()), ("do", "verify")];
     // After a wrong code the page has the same picture.
     let wrong = ann.submit(&page, &[hidden.as_slice(), &[("code", "1")]].concat()).await;
     assert_eq!((wrong.answer.status.as_u16(), secret(&wrong)), (401, secret(&page)));
@@ -77,6 +77,9 @@ async fn nobody_misses_the_recovery_codes() {
     assert!(kept[0].len() == 14 && shown.after("href=\"data:").contains(&kept[9]), "{}", shown.text());
     let unreadable = "SELECT count(*) FROM form_answers WHERE position('<li>'::bytea IN sealed) = 0";
     assert_eq!(world.count(unreadable).await, world.count("SELECT count(*) FROM form_answers").await);
+    world.clock.advance(Duration::from_secs(31));
+    assert_eq!(codes(&ann.post(&action, &[], &form).await), kept);
+    ann.click(&shown, "I've saved them").await;
     world.clock.advance(Duration::from_secs(31));
     let late = ann.post(&action, &[], &form).await.text();
     assert!(late.contains("is already on") && !late.contains(&kept[0]), "{late}");

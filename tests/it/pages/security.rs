@@ -42,11 +42,11 @@ async fn a_person_turns_two_step_login_on_and_off() {
     assert!(!text.contains("<img") && !text.contains("data:"), "{text}");
     assert!(!page.answer.header("content-security-policy").unwrap().contains("img-src"));
     let secret = secret(&page);
-    // Before the first code nothing changes, and the secret is not shown again.
+    // Before the first code nothing changes, and only this browser sees the secret again.
     let wrong = ann.submit(&page, &[("do", "verify"), ("code", &world.wrong_code(&secret))]).await;
     assert_eq!(wrong.answer.status, 401);
-    assert!(wrong.text().contains("This code isn't right") && !wrong.text().contains(QR_CODE));
-    assert!(!ann.open("/account/security").await.text().contains("class=\"key\""));
+    assert!(wrong.text().contains("This code isn't right") && wrong.text().contains(QR_CODE));
+    assert!(!other.open("/account/security").await.text().contains("class=\"key\""));
     let on = ann.submit(&wrong, &[("do", "verify"), ("code", &world.next_code(&secret))]).await;
     let kept = codes(&on);
     assert_eq!(kept.len(), 10, "{}", on.text());

@@ -86,6 +86,8 @@ async fn a_stranger_signs_up_with_a_code_and_ends_in_the_application() {
     let form = browser.submit(&page, &[("code", &code)]).await;
     form.shows(200, "For new@example.com");
     assert!(form.hidden().contains(&("code".to_owned(), code.clone())));
+    assert!(browser.reload(&form).await.hidden().contains(&("code".to_owned(), code.clone())));
+    world.visitor().reload(&form).await.shows(200, "Enter the code we sent");
     assert_eq!(browser.submit(&form, &[("code", &code), ("given_name", " ")]).await.answer.status, 422);
     assert_eq!(world.count(NEW_USERS).await, 0);
 

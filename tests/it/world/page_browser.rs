@@ -30,6 +30,7 @@ pub(crate) struct PageBrowser<'a> {
 pub(crate) struct VisitedPage {
     pub(crate) url: Url,
     pub(crate) answer: TestAnswer,
+    answers_form: bool,
 }
 
 impl World {
@@ -62,6 +63,19 @@ impl PageBrowser<'_> {
     pub(crate) async fn go_on(&mut self, from: &VisitedPage) -> VisitedPage {
         let url = from.leads_to(&from.goes_to());
         self.exchange("GET", url, &[], "").await
+    }
+
+    /// Follows the link with this text.
+    pub(crate) async fn click(&mut self, page: &VisitedPage, words: &str) -> VisitedPage {
+        Box::pin(self.exchange("GET", page.leads_to(&page.link(words)), &[], "")).await
+    }
+
+    /// Opens what the history has for a page, as a reload and the back button do. That must be a GET.
+    pub(crate) async fn reload(&mut self, page: &VisitedPage) -> VisitedPage {
+        let named = after(&page.text(), "<script data-url=\"");
+        assert!(named.is_some() || !page.answers_form, "a reload would send the form again: {}", page.url);
+        let url = page.leads_to(&named.unwrap_or_default());
+        Box::pin(self.exchange("GET", url, &[], "")).await
     }
 
     /// Submits a page's form with its CSRF token. The clock of a test stands still, so a number tells it from a second tap.
@@ -128,7 +142,7 @@ impl PageBrowser<'_> {
                 self.jar.insert(name.to_owned(), value.to_owned());
             }
         }
-        VisitedPage { url, answer }
+        VisitedPage { url, answer, answers_form: method == "POST" }
     }
 
     /// Opens the login page of an authorization request.

@@ -6,6 +6,7 @@ use axum::http::StatusCode;
 use axum::http::request::Parts;
 use axum::response::{IntoResponse, Response};
 use hellojohn_crypto::opaque_token::OpaqueToken;
+use hellojohn_crypto::secret::SecretString;
 use hellojohn_domain::factors::mfa::LOA_TWO;
 use hellojohn_domain::login::return_to::ReturnTo;
 use hellojohn_service::oauth::{PageTenant, Params};
@@ -18,7 +19,10 @@ use crate::ApiError;
 use crate::pages::frame::csrf::{allow_same_origin_referrer, check_session_form};
 use crate::pages::frame::form_page::{FormError, locked};
 use crate::pages::frame::html_page::{HtmlPage, alert_text, set_retry_after};
+use crate::pages::frame::kept_value::KeptValue;
 use crate::pages::frame::page_request::PageRequest;
+use crate::pages::frame::page_step::PageStep;
+use crate::pages::login::present_session::show_logged_in;
 use crate::pages::redirect;
 use crate::server::state::AppState;
 
@@ -132,6 +136,29 @@ impl AccountPage {
         check_session_form(&self.request, params, &self.token)
     }
 
+    /// A link to a step of the page `name`.
+    pub(super) fn link_to_step(&self, name: &str, step: PageStep) -> String {
+        self.request.link_to_step(&path_of(name), step)
+    }
+
+    /// Lets the browser keep a value for this session.
+    pub(super) fn keep(&self, kept: KeptValue, value: &str, response: Response) -> Result<Response> {
+        kept.keep(&self.request, self.token.secret(), value, response)
+    }
+
+    /// The value that the browser keeps for this session.
+    pub(super) fn read_kept(&self, kept: KeptValue) -> Option<SecretString> {
+        kept.read(&self.request, self.token.secret())
+    }
+
+    /// Leaves a step of a login that is finished. A user who has come back to it goes on with a click.
+    pub(super) fn leave_step(&self, to: &str) -> Result<Response> {
+        match self.request.step {
+            Some(_) => show_logged_in(&self.request, &self.tenant, &self.login, to),
+            None => redirect(to),
+        }
+    }
+
     /// Shows the page `name`. Its template, title and path have the same name.
     pub(super) fn show(&self, name: &str, values: Value) -> Result<Response> {
         self.show_with(name, values, (StatusCode::OK, ""), "")
@@ -177,7 +204,7 @@ impl AccountPage {
         notice: &str,
     ) -> Result<Response> {
         let Self { request: visit, login: browser_user, tenant: hosted, token, here } = self;
-        let action = visit.link_to(&name.replacen('_', "/", 1));
+        let action = visit.link_to(&path_of(name));
         let page = HtmlPage {
             status,
             alert: Some(alert).filter(|text| !text.is_empty()),
@@ -195,12 +222,12 @@ impl AccountPage {
             action => action.as_str(),
             email => browser_user.user.label(),
             log_in_fully => here.as_ref().map(|here| {
-                let login = visit.link_and_return("login", client_id, Some(here));
+                let login = visit.link_to_new_login_and_return(client_id, Some(here));
                 if visit.two_factors { login } else { format!("{login}&acr_values={LOA_TWO}") }
             }),
             shows_at_login => hosted.document().settings.passkey_domain().is_some() || hosted.document().settings.sms.is_some(),
             // Users from a provider may have no password, and only this client may allow that provider.
-            log_in_again => here.as_ref().map(|here| visit.link_and_return("login", client_id, Some(here))),
+            log_in_again => here.as_ref().map(|here| visit.link_to_new_login_and_return(client_id, Some(here))),
             // A reset ends the link of a provider that has not proven the address, so that comes first.
             set_password => (browser_user.user.password_hash.is_none() && browser_user.user.directory.is_none()).then(|| {
                 visit.link_and_return(if browser_user.user.email_verified { "forgot" } else { "account/email" }, None, here.as_ref())
@@ -210,6 +237,11 @@ impl AccountPage {
         allow_same_origin_referrer(&mut response);
         Ok(response)
     }
+}
+
+/// The path of the page `name`.
+pub(super) fn path_of(name: &str) -> String {
+    name.replacen('_', "/", 1)
 }
 
 /// The overview page.

@@ -3,6 +3,7 @@
 use axum::extract::State;
 use axum::http::StatusCode;
 use axum::response::Response;
+use hellojohn_crypto::secret::SecretString;
 use hellojohn_domain::accounts::email::Email;
 use hellojohn_service::audit::Requester;
 use hellojohn_service::oauth::Params;
@@ -13,12 +14,16 @@ use minijinja::{Value, context};
 use super::account_page::{AccountPage, factor_error};
 use super::nothing_to_do;
 use crate::ApiResult;
+use crate::pages::frame::kept_value::KeptValue;
+use crate::pages::frame::page_step::PageStep;
 use crate::server::extract::Extracted;
 
 const PAGE: &str = "account_address";
 
 pub(super) async fn show(State(account): State<OwnAccountService>, page: AccountPage) -> ApiResult<Response> {
-    Ok(page.show(PAGE, values(&account, &page, "", false).await?)?)
+    let kept = page.read_kept(KeptValue::NewAddress).filter(|_| page.request.step == Some(PageStep::Sent));
+    let typed = kept.as_ref().map_or("", SecretString::expose);
+    Ok(page.show(PAGE, values(&account, &page, typed, kept.is_some()).await?)?)
 }
 
 pub(super) async fn submit(
@@ -41,10 +46,14 @@ pub(super) async fn submit(
         (Ok(()), ..) => return Err(nothing_to_do().into()),
     };
     Ok(match done {
-        Ok(None) => page.show(PAGE, values(&account, &page, typed, true).await?),
+        Ok(None) => {
+            let shown = page.show(PAGE, values(&account, &page, typed, true).await?)?;
+            page.keep(KeptValue::NewAddress, typed, shown)
+        }
         Ok(Some(new)) => {
             page.login.user.email = new;
-            page.show_done(PAGE, context! { changed => true }, "address_changed")
+            let shown = page.show_done(PAGE, context! { changed => true }, "address_changed")?;
+            KeptValue::NewAddress.forget(&page.request, shown)
         }
         Err(error) => {
             let told = match error.code() {
@@ -64,5 +73,7 @@ pub(super) async fn submit(
 /// `sent`: whether the codes for the `typed` address are on their way.
 async fn values(account: &OwnAccountService, page: &AccountPage, typed: &str, sent: bool) -> Result<Value> {
     let (verified, fresh) = (page.login.user.email_verified, account.is_fresh(&page.principal()).await?);
-    Ok(context! { typed, sent, verified, fresh })
+    Ok(
+        context! { typed, sent, verified, fresh, step_url => sent.then(|| page.link_to_step(PAGE, PageStep::Sent)) },
+    )
 }

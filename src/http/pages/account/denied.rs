@@ -109,7 +109,7 @@ async fn render(
         inactive => inactive.unwrap_or_default(),
         action,
         csrf_token => request.oauth.csrf_token(page.token.secret(), ""),
-        another => request.link_to("login"),
+        another => request.link_to_new_login(),
         again => request.target(),
         account => request.link_and_return("account", None, None),
     };

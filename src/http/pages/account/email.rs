@@ -15,7 +15,7 @@ use super::account_page::{AccountPage, account_error};
 use super::nothing_to_do;
 use crate::ApiResult;
 use crate::pages::frame::html_page::HtmlPage;
-use crate::pages::redirect;
+use crate::pages::frame::page_step::PageStep;
 use crate::server::extract::Extracted;
 use crate::server::state::AppState;
 
@@ -25,7 +25,7 @@ const LOOK_AGAIN: u8 = 10;
 
 pub(super) async fn show(State(state): State<AppState>, page: AccountPage) -> ApiResult<Response> {
     if page.login.user.email_verified {
-        return Ok(redirect(&page.request.target())?);
+        return Ok(page.leave_step(&page.request.target())?);
     }
     if page.login.user.email.is_placeholder() {
         return Ok(show_without_address(&state, &page).await?);
@@ -99,6 +99,8 @@ fn values(state: &AppState, page: &AccountPage, by_code: bool) -> Value {
         client => page.tenant.client().map(|client| client.name.as_str()),
         can_verify => state.login_service.sends_links(page.tenant.slug()),
         by_code,
+        // The page without a code looks again by itself, and must stay one entry of the history.
+        step_url => by_code.then(|| page.link_to_step(PAGE, PageStep::Shown)),
     }
 }
 

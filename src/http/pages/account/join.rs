@@ -165,7 +165,7 @@ async fn offers(state: &AppState, page: &AccountPage, inactive: &[Value]) -> Res
         is_doubted => can_prove && user.email_verified,
         again => visit.target(),
         forgot => visit.link_to("forgot"),
-        another => visit.link_to("login"),
+        another => visit.link_to_new_login(),
     };
     Ok((values, can_create || can_prove || !invitations.is_empty()))
 }

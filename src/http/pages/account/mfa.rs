@@ -16,9 +16,12 @@ use minijinja::{Value, context};
 
 use super::account_page::{AccountPage, account_error};
 use super::email::go_on;
+use super::new_factor::{
+    find_waiting_secret, resume_step, secret_values, show_new_codes, show_new_secret, show_unsaved_codes,
+};
 use super::nothing_to_do;
-use super::security::{codes_values, secret_values};
 use crate::ApiResult;
+use crate::pages::frame::page_step::PageStep;
 use crate::pages::redirect;
 use crate::server::extract::Extracted;
 
@@ -28,16 +31,27 @@ pub(super) async fn show(
     State(account): State<OwnAccountService>,
     mut page: AccountPage,
 ) -> ApiResult<Response> {
-    let step = account.mfa_setup_step(&page.login, &goal_of(&page)).await?;
+    if let Some(response) = resume_step(&account, &page, PAGE).await? {
+        return Ok(response);
+    }
+    let step = Box::pin(account.mfa_setup_step(&page.login, &goal_of(&page))).await?;
+    // A secret waits for longer than its session may begin a set-up.
+    if matches!(step, MfaSetupStep::SetUp | MfaSetupStep::LogIn)
+        && let Some(secret) = find_waiting_secret(&account, &page).await?
+    {
+        return Ok(page.show(PAGE, secret_values(&page, PAGE, Some(&secret))?)?);
+    }
     Ok(match step {
-        MfaSetupStep::Continue => redirect(&next_url(&page)),
+        MfaSetupStep::Continue => page.leave_step(&next_url(&page)),
         MfaSetupStep::LogIn => {
             page.request.two_factors = true;
-            redirect(&page.request.link_to("login"))
+            redirect(&page.request.link_to_new_login())
         }
         MfaSetupStep::LogInWithPasskey => {
             page.request.two_factors = true;
-            page.show(PAGE, context! { has_passkey => true, another => page.request.link_to("login") })
+            let (another, step_url) =
+                (page.request.link_to_new_login(), page.link_to_step(PAGE, PageStep::Shown));
+            page.show(PAGE, context! { has_passkey => true, another, step_url })
         }
         MfaSetupStep::SetUp | MfaSetupStep::AddPasskey => {
             page.show(PAGE, choices(&account, &page, step).await?)
@@ -73,12 +87,15 @@ pub(super) async fn submit(
     Extracted(params): Extracted<Params>,
 ) -> ApiResult<Response> {
     let error = match Box::pin(submit_form(&account, &requester, &page, &params)).await {
-        Ok(Some(values)) => return Ok(page.show(PAGE, values)?),
-        Ok(None) => return Ok(go_on(&page)?),
+        Ok(next) => return Ok(next),
         Err(error) => error,
     };
     let step = Box::pin(account.mfa_setup_step(&page.login, &goal_of(&page))).await?;
     let is_done = page.login.has_both_factors() && step != MfaSetupStep::AddPasskey;
+    // A reload without the page's script has sent the code again.
+    if is_done && let Some(response) = show_unsaved_codes(&account, &page, PAGE).await? {
+        return Ok(response);
+    }
     // The form was open for too long, or another tab has finished. The login knows what comes next.
     if error.code() == Code::ReauthenticationRequired || is_done {
         return Ok(go_on(&page)?);
@@ -91,28 +108,30 @@ pub(super) async fn submit(
         _ => account_error(&error),
     };
     let values = if has_code && matches!(error.code(), Code::InvalidMfaCode | Code::TooManyRequests) {
-        // The secret comes back from the form, because the server tells it once.
-        let secret = params.get("otpauth").and_then(|link| secret_values(link, page.login.at).ok());
-        secret.unwrap_or(context! { waits => true })
+        secret_values(&page, PAGE, find_waiting_secret(&account, &page).await?.as_ref())?
     } else {
         choices(&account, &page, step).await?
     };
     Ok(page.show_error(PAGE, values, error, told)?)
 }
 
-/// The values of the next page, if there is something to show.
+/// Returns the next page, or the way to it.
 async fn submit_form(
     account: &OwnAccountService,
     requester: &Requester,
     page: &AccountPage,
     params: &Params,
-) -> Result<Option<Value>> {
+) -> Result<Response> {
     page.check(params)?;
     let (login, goal) = (&page.login, goal_of(page));
     let codes = match params.get("do") {
         Some("enrol") => {
+            // The user's app may have the waiting secret already.
+            if let Some(secret) = find_waiting_secret(account, page).await? {
+                return page.show(PAGE, secret_values(page, PAGE, Some(&secret))?);
+            }
             let secret = account.begin_totp_setup(requester, login, &goal).await?;
-            return secret_values(secret.otpauth_url.expose(), login.at).map(Some);
+            return show_new_secret(page, PAGE, &secret);
         }
         Some("verify") => {
             let code = params
@@ -127,7 +146,7 @@ async fn submit_form(
             account.set_up_passkey(requester, login, &goal, &answer, params.get("name")).await?
         }
     };
-    Ok((!codes.is_empty()).then(|| codes_values(page, &codes)))
+    if codes.is_empty() { go_on(page) } else { show_new_codes(page, PAGE, &codes, "") }
 }
 
 async fn choices(account: &OwnAccountService, page: &AccountPage, step: MfaSetupStep) -> Result<Value> {
@@ -138,6 +157,7 @@ async fn choices(account: &OwnAccountService, page: &AccountPage, step: MfaSetup
     Ok(context! {
         needs_passkey => step == MfaSetupStep::AddPasskey,
         passkey => options.map(|options| options.to_string()),
-        another => page.request.link_to("login"),
+        another => page.request.link_to_new_login(),
+        step_url => page.link_to_step(PAGE, PageStep::Shown),
     })
 }

@@ -14,6 +14,7 @@ mod export;
 mod join;
 mod keys;
 mod mfa;
+mod new_factor;
 mod organization;
 mod organization_keys;
 mod passkeys;

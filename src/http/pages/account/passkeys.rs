@@ -15,14 +15,17 @@ use hellojohn_texts::day;
 use minijinja::{Value, context};
 
 use super::account_page::{AccountPage, factor_error};
+use super::new_factor::{resume_step, show_new_codes};
 use super::nothing_to_do;
-use super::security::codes_values;
 use crate::ApiResult;
 use crate::server::extract::Extracted;
 
 const PAGE: &str = "account_passkeys";
 
 pub(super) async fn show(State(account): State<OwnAccountService>, page: AccountPage) -> ApiResult<Response> {
+    if let Some(response) = resume_step(&account, &page, PAGE).await? {
+        return Ok(response);
+    }
     Ok(page.show(PAGE, values(&account, &page).await?)?)
 }
 
@@ -54,7 +57,7 @@ pub(super) async fn submit(
         Ok((codes, notice)) if codes.is_empty() => {
             page.show_done(PAGE, values(&account, &page).await?, notice)
         }
-        Ok((codes, notice)) => page.show_done(PAGE, codes_values(&page, &codes), notice),
+        Ok((codes, notice)) => show_new_codes(&page, PAGE, &codes, notice),
         Err(error) => {
             let told = match error.code() {
                 Code::InvalidMfaCode => Some((StatusCode::BAD_REQUEST, "passkey_failed")),

@@ -3,6 +3,7 @@
 use axum::extract::State;
 use axum::http::StatusCode;
 use axum::response::Response;
+use hellojohn_crypto::secret::SecretString;
 use hellojohn_domain::accounts::phone_number::PhoneNumber;
 use hellojohn_service::audit::Requester;
 use hellojohn_service::oauth::Params;
@@ -11,15 +12,22 @@ use hellojohn_service::{Code, Error, Result};
 use minijinja::{Value, context};
 
 use super::account_page::{AccountPage, factor_error};
+use super::new_factor::{resume_step, show_new_codes};
 use super::nothing_to_do;
-use super::security::codes_values;
 use crate::ApiResult;
+use crate::pages::frame::kept_value::KeptValue;
+use crate::pages::frame::page_step::PageStep;
 use crate::server::extract::Extracted;
 
 const PAGE: &str = "account_phone";
 
 pub(super) async fn show(State(account): State<OwnAccountService>, page: AccountPage) -> ApiResult<Response> {
-    Ok(page.show(PAGE, values(&account, &page, "", false).await?)?)
+    if let Some(response) = resume_step(&account, &page, PAGE).await? {
+        return Ok(response);
+    }
+    let kept = page.read_kept(KeptValue::NewNumber).filter(|_| page.request.step == Some(PageStep::Sent));
+    let typed = kept.as_ref().map_or("", SecretString::expose);
+    Ok(page.show(PAGE, values(&account, &page, typed, kept.is_some()).await?)?)
 }
 
 pub(super) async fn submit(
@@ -51,11 +59,18 @@ pub(super) async fn submit(
         (Ok(()), _) => return Err(nothing_to_do().into()),
     };
     Ok(match done {
-        Ok(_) if wanted == Some("send") => page.show(PAGE, values(&account, &page, typed, true).await?),
-        Ok((codes, notice)) if codes.is_empty() => {
-            page.show_done(PAGE, values(&account, &page, "", false).await?, notice)
+        Ok(_) if wanted == Some("send") => {
+            let shown = page.show(PAGE, values(&account, &page, typed, true).await?)?;
+            page.keep(KeptValue::NewNumber, typed, shown)
         }
-        Ok((codes, notice)) => page.show_done(PAGE, codes_values(&page, &codes), notice),
+        Ok((codes, notice)) => {
+            let shown = if codes.is_empty() {
+                page.show_done(PAGE, values(&account, &page, "", false).await?, notice)
+            } else {
+                show_new_codes(&page, PAGE, &codes, notice)
+            };
+            KeptValue::NewNumber.forget(&page.request, shown?)
+        }
         Err(error) => {
             let told = match error.code() {
                 Code::ValidationFailed => Some((StatusCode::BAD_REQUEST, "phone_wrong")),
@@ -75,5 +90,8 @@ async fn values(account: &OwnAccountService, page: &AccountPage, typed: &str, se
         return Err(Code::RouteNotFound.into());
     }
     let number = account.phone_number(&page.principal()).await?.map(|number| number.hint());
-    Ok(context! { number, typed, sent, fresh => account.is_fresh(&page.principal()).await? })
+    let fresh = account.is_fresh(&page.principal()).await?;
+    Ok(
+        context! { number, typed, sent, fresh, step_url => sent.then(|| page.link_to_step(PAGE, PageStep::Sent)) },
+    )
 }

@@ -1,5 +1,4 @@
-//! `/account/security`: the second factor. A new secret or new recovery codes appear only in the answer that
-//! creates them. Later visits do not show them again.
+//! `/account/security`: the second factor.
 
 use axum::extract::State;
 use axum::http::StatusCode;
@@ -11,16 +10,19 @@ use hellojohn_domain::factors::mfa::TotpCode;
 use hellojohn_service::audit::Requester;
 use hellojohn_service::factors::{SecondFactorProof, is_by_recovery_link};
 use hellojohn_service::oauth::Params;
-use hellojohn_service::own_account::{OwnAccountService, Reauthentication, must_type_password};
+use hellojohn_service::own_account::{
+    NewTotpSecret, OwnAccountService, Reauthentication, must_type_password,
+};
 use hellojohn_service::{Code, Error, Result};
-use hellojohn_texts::{day, fill};
+use hellojohn_texts::day;
 use minijinja::{Value, context};
-use url::{Url, form_urlencoded};
 
 use super::account_page::{AccountPage, account_error};
+use super::new_factor::{
+    find_waiting_secret, resume_step, secret_values, show_new_codes, show_new_secret, show_unsaved_codes,
+};
 use super::nothing_to_do;
 use crate::ApiResult;
-use crate::api::mfa::QrImage;
 use crate::server::extract::Extracted;
 
 const PAGE: &str = "account_security";
@@ -30,7 +32,9 @@ const FORMS: [&str; 6] = ["enrol", "verify", "rotate", "disable", "renew", "remo
 /// The result of a form.
 enum FormResult {
     /// A new secret, which needs a first code to become active.
-    Secret(Value),
+    Secret(NewTotpSecret),
+    /// The secret that this browser has made before. The user's app may have it already.
+    Waiting(NewTotpSecret),
     /// New recovery codes.
     Codes(Vec<SecretString>),
     /// The second factor was removed.
@@ -38,7 +42,14 @@ enum FormResult {
 }
 
 pub(super) async fn show(State(account): State<OwnAccountService>, page: AccountPage) -> ApiResult<Response> {
-    Ok(page.show(PAGE, status(&account, &page).await?)?)
+    if let Some(response) = resume_step(&account, &page, PAGE).await? {
+        return Ok(response);
+    }
+    let values = match find_waiting_secret(&account, &page).await? {
+        Some(secret) => secret_values(&page, PAGE, Some(&secret))?,
+        None => status(&account, &page).await?,
+    };
+    Ok(page.show(PAGE, values)?)
 }
 
 pub(super) async fn submit(
@@ -55,10 +66,13 @@ pub(super) async fn submit(
         Err(error) => Err(error),
     };
     let error = match done {
-        Ok(FormResult::Secret(secret)) => return Ok(page.show(PAGE, secret)?),
+        Ok(FormResult::Secret(secret)) => return Ok(show_new_secret(&page, PAGE, &secret)?),
+        Ok(FormResult::Waiting(secret)) => {
+            return Ok(page.show(PAGE, secret_values(&page, PAGE, Some(&secret))?)?);
+        }
         Ok(FormResult::Codes(codes)) => {
             let notice = if wanted == "verify" { "security_on_now" } else { "codes_new" };
-            return Ok(page.show_done(PAGE, codes_values(&page, &codes), notice)?);
+            return Ok(show_new_codes(&page, PAGE, &codes, notice)?);
         }
         Ok(FormResult::Off) => {
             let is_off = account.mfa_status(&page.principal()).await?.methods.is_empty();
@@ -68,8 +82,11 @@ pub(super) async fn submit(
         Err(error) => error,
     };
     let began = params.get("began").and_then(|millis| millis.parse().ok()).map(Timestamp::from_millis);
-    // The form was sent again, long after the answer with the codes.
+    // The form was sent again, or from a second tab.
     if error.code() == Code::MfaEnrolmentNotFound && is_on_since(&account, &page, began).await? {
+        if let Some(response) = show_unsaved_codes(&account, &page, PAGE).await? {
+            return Ok(response);
+        }
         let values = context! { open => "rotate", ..status(&account, &page).await? };
         return Ok(page.show_done(PAGE, values, "security_on_before")?);
     }
@@ -83,11 +100,9 @@ pub(super) async fn submit(
         _ => account_error(&error),
     };
     let values = match (wanted, error.code()) {
-        // The secret comes back from the form. The server does not tell it again, because the session may be stolen.
-        ("verify", Code::InvalidMfaCode | Code::TooManyRequests) => params
-            .get("otpauth")
-            .and_then(|link| secret_values(link, began?).ok())
-            .unwrap_or(context! { waits => true }),
+        ("verify", Code::InvalidMfaCode | Code::TooManyRequests) => {
+            secret_values(&page, PAGE, find_waiting_secret(&account, &page).await?.as_ref())?
+        }
         (_, Code::InvalidToken) => context! {},
         // The form stays open for another try.
         _ => context! { open => wanted, ..status(&account, &page).await? },
@@ -109,9 +124,11 @@ async fn submit_form(
     };
     match wanted {
         "enrol" => {
+            if let Some(secret) = find_waiting_secret(account, page).await? {
+                return Ok(FormResult::Waiting(secret));
+            }
             let said = Reauthentication { password, proof: parse_proof(params)? };
-            let enrolled = account.enrol_totp(requester, &principal, &said).await?;
-            secret_values(enrolled.otpauth_url.expose(), page.login.at).map(FormResult::Secret)
+            account.enrol_totp(requester, &principal, &said).await.map(FormResult::Secret)
         }
         "verify" => {
             let code = params.get("code").and_then(|text| text.parse::<TotpCode>().ok());
@@ -136,29 +153,6 @@ async fn submit_form(
         "remove" => account.remove_totp(requester, &principal).await.map(|()| FormResult::Off),
         _ => Err(nothing_to_do()),
     }
-}
-
-/// What the page shows of the secret in an `otpauth` link, whose set-up `began` then.
-pub(super) fn secret_values(link: &str, began: Timestamp) -> Result<Value> {
-    let url = Url::parse(link).ok().filter(|url| url.scheme() == "otpauth").ok_or_else(nothing_to_do)?;
-    let (_, secret) = url.query_pairs().find(|(name, _)| name == "secret").ok_or_else(nothing_to_do)?;
-    Ok(
-        context! { waits => true, qr => QrImage::of(link)?.svg(), secret => spaced(&secret), link, began => began.millis() },
-    )
-}
-
-/// New recovery codes, also as a file that needs no request.
-pub(super) fn codes_values(page: &AccountPage, codes: &[SecretString]) -> Value {
-    let codes: Vec<&str> = codes.iter().map(SecretString::expose).collect();
-    let names = [("email", page.login.user.label()), ("app", page.tenant.display_name())];
-    let file = format!(
-        "{}\r\n\r\n{}\r\n",
-        fill(page.request.language, "codes_file_head", &names),
-        codes.join("\r\n")
-    );
-    let file = form_urlencoded::byte_serialize(file.as_bytes()).collect::<String>().replace('+', "%20");
-    let codes: Vec<Value> = codes.into_iter().map(Value::from).collect();
-    context! { codes, file => format!("data:text/plain;charset=utf-8,{file}") }
 }
 
 /// Whether the set-up that `began` then has led to the present authenticator.
@@ -232,10 +226,4 @@ pub(super) fn parse_proof(params: &Params) -> Result<Option<SecondFactorProof>> 
         .map(SecondFactorProof::Digits)
         .or_else(|_| text.parse().map(SecondFactorProof::Recovery));
     proof.map(Some).map_err(|_: InvalidRecoveryCode| Code::InvalidMfaCode.into())
-}
-
-/// In groups of four, which are easier to type.
-fn spaced(secret: &str) -> String {
-    let letters: Vec<char> = secret.chars().collect();
-    letters.chunks(4).map(String::from_iter).collect::<Vec<_>>().join(" ")
 }

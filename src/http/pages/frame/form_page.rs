@@ -7,6 +7,7 @@ use axum::http::{StatusCode, header};
 use axum::response::Response;
 use hellojohn_crypto::secret::SecretString;
 use hellojohn_crypto::webauthn::PasskeyAnswer;
+use hellojohn_domain::accounts::email::Email;
 use hellojohn_domain::login::first_factor::FirstFactor;
 use hellojohn_service::factors::passkey_ceremonies::PasskeyProof;
 use hellojohn_service::login::{BrowserEntry, BrowserLogin, Credentials, LoginMethod};
@@ -19,6 +20,7 @@ use super::csrf::check_form;
 use super::error::hook_message;
 use super::html_page::{HtmlPage, alert_text, set_retry_after};
 use super::page_request::PageRequest;
+use super::page_step::PageStep;
 use crate::api::social::start_path;
 use crate::pages::login::console_login::reason_of_fresh_login;
 use crate::pages::login::last_way;
@@ -174,6 +176,13 @@ impl FormPage {
         )
     }
 
+    /// Whether the URL names the page of [`Self::show_mailed`].
+    pub(crate) fn has_mailed(&self) -> bool {
+        let PageRequest { step, login_hint, .. } = &self.request;
+        *step == Some(PageStep::Sent)
+            && login_hint.as_deref().is_some_and(|email| Email::parse(email).is_ok())
+    }
+
     /// The page after the form `name` has sent a mail to the address in `login_hint`. The mail's link leads to where the
     /// user is going.
     pub(crate) fn show_mailed(&self, name: &str, words: &str) -> Result<Response> {
@@ -186,13 +195,16 @@ impl FormPage {
             can_repeat => name == "forgot",
             csrf_token => visit.form_cookie.token(visit),
             action => visit.link_to(name),
+            step_url => visit.link_to_step(name, PageStep::Sent),
             login => visit.link_to("login"),
         };
         let shown = visit.page(Some(tenant), "inbox_title").show("mailed.html", values)?;
         let mut response = visit.form_cookie.add_to(visit, shown)?;
-        let PageRequest { rules, return_to, .. } = visit;
-        let cookie = keep_return(rules, self.tenant.slug(), return_to.as_ref())?;
-        response.headers_mut().append(header::SET_COOKIE, cookie);
+        // The back button must not bring back a request that the application has used up.
+        if visit.is_form {
+            let cookie = keep_return(&visit.rules, self.tenant.slug(), visit.return_to.as_ref())?;
+            response.headers_mut().append(header::SET_COOKIE, cookie);
+        }
         Ok(response)
     }
 

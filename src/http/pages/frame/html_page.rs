@@ -68,6 +68,7 @@ const TEMPLATES: &[(&str, &str)] = templates![
     "attribute_fields.html",
     "code.html",
     "consent.html",
+    "continue_as.html",
     "device.html",
     "forgot.html",
     "form_post.html",
@@ -132,8 +133,10 @@ pub(crate) struct HtmlPage<'a> {
     pub(crate) go_to: Option<&'a str>,
     /// An address of a client to which the browser posts the form by itself.
     pub(crate) posts_to: Option<&'a str>,
-    /// The relative address that shows this page again, for the switch of languages.
+    /// The relative address that shows this page again, for the switch of languages and for the browser's history.
     pub(crate) here: Option<&'a str>,
+    /// Whether the request is a POST.
+    pub(crate) answers_form: bool,
 }
 
 impl<'a> HtmlPage<'a> {
@@ -148,10 +151,12 @@ impl<'a> HtmlPage<'a> {
             go_to: None,
             posts_to: None,
             here: None,
+            answers_form: false,
         }
     }
 
     /// Renders `template` with `values`. The value `logo_origins` lists further origins of images, separated by spaces.
+    /// The value `step_url` takes the place of `here`, and of the URL in the browser's history.
     ///
     /// # Errors
     /// `internal` if the template cannot be rendered.
@@ -168,6 +173,11 @@ impl<'a> HtmlPage<'a> {
         let icon = branding.and_then(|branding| branding.icon_url.as_deref()).and_then(logo);
         let client = self.hosted.and_then(PageTenant::client);
         let client_logo = client.and_then(|client| client.logo_uri.as_deref()).and_then(logo);
+        let step_url = values.get_attr("step_url").unwrap_or_default();
+        let here = self.here.map(|here| step_url.as_str().unwrap_or(here));
+        // Empty for the URL of the request.
+        let after_form = (self.answers_form && self.go_to.is_none()).then_some(here.unwrap_or_default());
+        let history_url = step_url.as_str().or(after_form);
         let script = if self.posts_to.is_some() {
             Some(POST_AT_ONCE)
         } else if has("passkey") {
@@ -177,9 +187,9 @@ impl<'a> HtmlPage<'a> {
         } else if has("retries") {
             Some(RETRY_SCRIPT)
         } else {
-            (template != MESSAGE).then_some(SCRIPT)
+            (template != MESSAGE || history_url.is_some()).then_some(SCRIPT)
         };
-        let switch = self.here.into_iter().flat_map(|here| {
+        let switch = here.into_iter().flat_map(|here| {
             Language::all().map(move |of| context! { tag => of.tag(), name => text(of, "own_name"), link => of.link_from(here) })
         });
         let own_texts = self.hosted.map(|hosted| hosted.document().settings.texts.clone());
@@ -199,6 +209,7 @@ impl<'a> HtmlPage<'a> {
             client_logo => client_logo.as_ref().map(|(url, _)| url),
             style => STYLE,
             script,
+            history_url,
             brand => brand.as_deref(),
         };
         let logo_origins = values.get_attr("logo_origins").unwrap_or_default();

@@ -5,7 +5,7 @@ use std::net::IpAddr;
 
 use axum::extract::FromRequestParts;
 use axum::http::request::Parts;
-use axum::http::{HeaderMap, Uri};
+use axum::http::{HeaderMap, Method, Uri};
 use hellojohn_control::{ClientId, Slug};
 use hellojohn_crypto::cookie_tokens::CookieTokens;
 use hellojohn_crypto::opaque_token::OpaqueToken;
@@ -21,6 +21,7 @@ use url::form_urlencoded::Serializer;
 use super::csrf::FormCookie;
 use super::html_page::HtmlPage;
 use super::language::{MAX_LOCALES, RequestLanguage as _};
+use super::page_step::PageStep;
 use crate::api::oauth2;
 use crate::pages::login::return_cookie::kept_return;
 use crate::server::cookies::CookieRules;
@@ -54,6 +55,12 @@ pub(crate) struct PageRequest {
     pub(crate) two_factors: bool,
     /// Whether the user wants to stay logged in. The page of the second factor keeps it in its address.
     pub(crate) stays: bool,
+    /// Whether the login page must not offer the browser's session. Its URL then has `prompt=login`.
+    pub(crate) asks_again: bool,
+    /// The step that the URL names.
+    pub(crate) step: Option<PageStep>,
+    /// Whether the request is a POST.
+    pub(crate) is_form: bool,
     pub(crate) language: Language,
     /// Whether the language comes before that of the profile.
     is_language_asked: bool,
@@ -71,7 +78,8 @@ impl FromRequestParts<AppState> for PageRequest {
         let PathTenant(below) = PathTenant::from_request_parts(parts, state).await?;
         let (oauth, rules) = (state.oauth.clone(), state.cookies.clone());
         let ip = ClientInfo::of(&parts.extensions).ip;
-        Ok(Self::read(oauth, rules, below, &parts.uri, &parts.headers, ip)?)
+        let request = Self::read(oauth, rules, below, &parts.uri, &parts.headers, ip)?;
+        Ok(Self { is_form: parts.method == Method::POST, ..request })
     }
 }
 
@@ -113,6 +121,9 @@ impl PageRequest {
             ui_locales: kept("ui_locales", MAX_LOCALES),
             two_factors: params.get("acr_values") == Some(LOA_TWO),
             stays: params.get("stay").is_some(),
+            asks_again: params.get("prompt") == Some("login"),
+            step: params.get(PageStep::PARAMETER).and_then(PageStep::parse),
+            is_form: false,
             language: Language::at(uri, headers),
             is_language_asked: Language::asked_at(uri, headers).is_some(),
             headers: headers.clone(),
@@ -206,7 +217,8 @@ impl PageRequest {
     pub(crate) fn page<'a>(&self, hosted: Option<&'a PageTenant>, title: &str) -> HtmlPage<'a> {
         let own = hosted
             .and_then(|hosted| find_tenant_text(&hosted.document().settings.texts, self.language, title));
-        HtmlPage::new(self.language, hosted, own.unwrap_or_else(|| text(self.language, title)))
+        let title = own.unwrap_or_else(|| text(self.language, title));
+        HtmlPage { answers_form: self.is_form, ..HtmlPage::new(self.language, hosted, title) }
     }
 
     /// What the address says about the tenant.
@@ -264,7 +276,27 @@ impl PageRequest {
         self.link_to_with_client(page, self.client_id.as_ref())
     }
 
-    /// The same link with another client, or none.
+    /// The same link, to a step of that page.
+    pub(crate) fn link_to_step(&self, page: &str, step: PageStep) -> String {
+        with_parameter(&self.link_to(page), PageStep::PARAMETER, step.name())
+    }
+
+    /// A link to the login page for a user who wants another account, or whose session does not suffice.
+    pub(crate) fn link_to_new_login(&self) -> String {
+        self.link_to_new_login_and_return(self.client_id.as_ref(), self.return_to.as_ref())
+    }
+
+    /// The same link through a client, which leads back to `here`.
+    pub(crate) fn link_to_new_login_and_return(
+        &self,
+        client_id: Option<&ClientId>,
+        here: Option<&ReturnTo>,
+    ) -> String {
+        let link = self.address("login", client_id, here);
+        if self.asks_again { link } else { with_parameter(&link, "prompt", "login") }
+    }
+
+    /// As [`Self::link_to`], with another client or none.
     pub(crate) fn link_to_with_client(&self, page: &str, client_id: Option<&ClientId>) -> String {
         self.address(page, client_id, self.return_to.as_ref())
     }
@@ -288,6 +320,7 @@ impl PageRequest {
             ("ui_locales", self.ui_locales.as_deref()),
             ("acr_values", self.two_factors.then_some(LOA_TWO)),
             ("stay", (self.stays && matches!(page, "mfa" | "code" | "password" | "terms")).then_some("1")),
+            ("prompt", (self.asks_again && page == "login").then_some("login")),
             ("return_to", return_to.map(ReturnTo::as_str)),
         ];
         for (name, value) in kept.into_iter().filter_map(|(name, value)| Some((name, value?))) {
@@ -299,4 +332,8 @@ impl PageRequest {
             query => format!("{below}/{page}?{query}"),
         })
     }
+}
+
+fn with_parameter(link: &str, name: &str, value: &str) -> String {
+    format!("{link}{}{name}={value}", if link.contains('?') { '&' } else { '?' })
 }

@@ -71,6 +71,7 @@ pub(crate) async fn hand_over(
         Some(login) if is_enough && (!must_be_fresh || state.console.is_fresh(&login).await?) => login,
         former => {
             request.two_factors = must_be_fresh || is_weak;
+            request.asks_again = must_be_fresh || former.is_some();
             request.login_hint = former.map(|former| former.user.label().to_owned());
             return Ok(redirect(&request.link_and_return("login", None, here.as_ref()))?);
         }

@@ -10,8 +10,11 @@ use hellojohn_service::oauth::Params;
 use hellojohn_service::{Code, Result};
 use minijinja::{Value, context};
 
+use super::present_session::offer_session;
 use crate::ApiResult;
 use crate::pages::frame::form_page::{FormPage, form_error};
+use crate::pages::frame::kept_value::KeptValue;
+use crate::pages::frame::page_step::PageStep;
 use crate::pages::registration::register;
 use crate::pages::{login, redirect};
 use crate::server::extract::Extracted;
@@ -19,11 +22,24 @@ use crate::server::state::AppState;
 
 const PAGE: &str = "code";
 
-pub(crate) async fn show(State(login_service): State<LoginService>, page: FormPage) -> ApiResult<Response> {
-    Ok(match page.request.login_hint {
-        Some(_) => page.show(PAGE, values(&login_service, &page)),
-        None => redirect(&page.request.link_to("login")),
-    }?)
+pub(crate) async fn show(
+    State(login_service): State<LoginService>,
+    Extracted(requester): Extracted<Requester>,
+    page: FormPage,
+) -> ApiResult<Response> {
+    let request = &page.request;
+    if request.login_hint.is_none() {
+        return Ok(redirect(&request.link_to("login"))?);
+    }
+    let session = offer_session(&login_service, &requester, &page).await;
+    if session.is_none()
+        && request.step == Some(PageStep::Profile)
+        && let Some(code) = KeptValue::SignUpCode.read(request, request.form_cookie.cookie())
+    {
+        return Ok(register::ask_for_profile(&login_service, &page, &code)?);
+    }
+    let values = values(&login_service, &page);
+    Ok(page.show(PAGE, context! { session, ..values })?)
 }
 
 pub(crate) async fn submit(
@@ -61,7 +77,7 @@ async fn take_form(
     match Box::pin(login_service.log_in_with_mail_code(requester, begun, (email, code))).await? {
         MailCodeOutcome::Login(reached) => login::go_on(login_service, page, *reached).await,
         MailCodeOutcome::Newcomer(newcomer) => {
-            Box::pin(register::finish_by_code(state, requester, page, params, &newcomer)).await
+            Box::pin(register::finish_by_code(state, requester, page, params, (&newcomer, code))).await
         }
     }
 }

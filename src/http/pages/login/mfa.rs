@@ -7,17 +7,17 @@ use hellojohn_crypto::secret::SecretString;
 use hellojohn_domain::factors::mfa::DEVICE_TTL;
 use hellojohn_service::audit::Requester;
 use hellojohn_service::factors::{OfferedFactors, SecondFactorProof};
-use hellojohn_service::login::{CompletedLogin, LoginService, PendingLoginAnswer};
+use hellojohn_service::login::{CompletedLogin, LoginService, PendingLoginAnswer, PendingLoginStep};
 use hellojohn_service::oauth::Params;
-use hellojohn_service::sessions::BrowserUser;
 use hellojohn_service::{Code, Payload, Result};
-use hellojohn_texts::{duration, text};
+use hellojohn_texts::duration;
 use minijinja::{Value, context};
 
+use super::present_session::{find_user, show_logged_in};
 use super::{pending_login_cookie, recovery_link};
 use crate::ApiResult;
 use crate::pages::frame::form_page::{FormPage, form_error};
-use crate::pages::frame::html_page::HtmlPage;
+use crate::pages::frame::page_step::PageStep;
 use crate::pages::login;
 use crate::server::extract::Extracted;
 
@@ -25,17 +25,19 @@ pub(crate) async fn show(
     State(login_service): State<LoginService>,
     form_page: FormPage,
 ) -> ApiResult<Response> {
-    if pending_login_cookie::read(&form_page).is_some() {
-        return Ok(form_page.show("mfa", values(&login_service, &form_page, None, false).await?)?);
-    }
-    let Some(logged_in) = find_user(&login_service, &form_page).await? else {
-        return Ok(begin_again(&login_service, &form_page)?);
-    };
-    // Leading on by itself would hold users here who use the back button.
-    let (visit, language) = (&form_page.request, form_page.request.language);
-    let words = text(language, "account_as").replace("{email}", logged_in.user.label());
-    let page = HtmlPage::new(language, Some(&form_page.tenant), text(language, "login_title"));
-    Ok(page.show_link(&words, &visit.target(), text(language, "go_on"))?)
+    let step = login::find_pending_step(&login_service, &form_page).await?;
+    let FormPage { request, tenant } = &form_page;
+    Ok(match step {
+        Some(PendingLoginStep::SecondFactor) => {
+            let has_sms = request.step == Some(PageStep::Sent);
+            form_page.show("mfa", values(&login_service, &form_page, None, has_sms).await?)
+        }
+        Some(later) => login::go_to_pending_step(&form_page, later),
+        None => match find_user(&login_service, &form_page).await? {
+            Some(logged_in) => show_logged_in(request, tenant, &logged_in, &request.target()),
+            None => begin_again(&login_service, &form_page),
+        },
+    }?)
 }
 
 pub(crate) async fn submit(
@@ -141,10 +143,12 @@ async fn values(
     };
     let OfferedFactors { totp, passkey, phone, email } =
         offered.unwrap_or(OfferedFactors { totp: true, passkey: None, phone: None, email: None });
+    let has_sms = has_sms && phone.is_some();
     Ok(context! {
         totp,
         passkey => passkey.map(|options| options.to_string()),
-        sent => has_sms && phone.is_some(),
+        sent => has_sms,
+        step_url => has_sms.then(|| form_page.request.link_to_step("mfa", PageStep::Sent)),
         phone,
         mailed_to => email,
         has_link => recovery_link::read(form_page).is_some(),
@@ -175,19 +179,15 @@ fn proof(form_page: &FormPage, params: &Params) -> Option<SecondFactorProof> {
     }
 }
 
-/// No login waits for a second factor. It was finished in another tab, or the user must begin again.
+/// No login waits for a second factor. Another tab has passed this step, or the user must begin again.
 async fn no_pending_login(login_service: &LoginService, form_page: &FormPage) -> Result<Response> {
+    let step = login::find_pending_step(login_service, form_page).await?;
+    if let Some(later) = step.filter(|step| *step != PendingLoginStep::SecondFactor) {
+        return login::go_to_pending_step(form_page, later);
+    }
     match find_user(login_service, form_page).await? {
         Some(_) => login::lead_on(form_page),
         None => begin_again(login_service, form_page),
-    }
-}
-
-/// The user who is logged in at this browser.
-async fn find_user(login_service: &LoginService, form_page: &FormPage) -> Result<Option<BrowserUser>> {
-    match form_page.request.sessions().of(form_page.tenant.slug()) {
-        Some(token) => login_service.sessions().browser_user(token, form_page.request.ip).await,
-        None => Ok(None),
     }
 }
 

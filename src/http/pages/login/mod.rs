@@ -8,6 +8,7 @@ pub(super) mod mail_code;
 pub(super) mod mfa;
 pub(super) mod password;
 mod pending_login_cookie;
+pub(super) mod present_session;
 pub(super) mod recovery_link;
 pub(super) mod return_cookie;
 pub(super) mod social_return;
@@ -20,13 +21,14 @@ use hellojohn_control::documents::SourceKey;
 use hellojohn_crypto::opaque_token::OpaqueToken;
 use hellojohn_domain::login::first_factor::FirstFactor;
 use hellojohn_service::audit::Requester;
-use hellojohn_service::login::{LoginOutcome, LoginService};
+use hellojohn_service::login::{LoginOutcome, LoginService, PendingLoginStep};
 use hellojohn_service::oauth::Params;
 use hellojohn_service::sessions::{NewBrowserSession, NewSession};
 use hellojohn_service::{Code, Error, Payload, Result};
 use hellojohn_texts::text;
 use minijinja::{Value, context};
 
+use self::present_session::offer_session;
 use self::return_cookie::{keep_return, kept_return};
 use self::social_return::named_error;
 use super::frame::form_page::{FormError, FormPage, form_error};
@@ -38,17 +40,16 @@ use crate::server::extract::Extracted;
 
 pub(super) async fn show(
     State(login_service): State<LoginService>,
+    Extracted(requester): Extracted<Requester>,
     form_page: FormPage,
     RawQuery(query): RawQuery,
 ) -> ApiResult<Response> {
-    let shown = match named_error(query.as_deref())? {
-        Some((error, told)) => show_again(&login_service, &form_page, error, told),
-        None => form_page.show(
-            "login",
-            values(&login_service, &form_page, form_page.request.login_hint.as_deref(), false),
-        ),
-    };
-    Ok(shown?)
+    if let Some((error, told)) = named_error(query.as_deref())? {
+        return Ok(show_again(&login_service, &form_page, error, told)?);
+    }
+    let session = offer_session(&login_service, &requester, &form_page).await;
+    let values = values(&login_service, &form_page, form_page.request.login_hint.as_deref(), false);
+    Ok(form_page.show("login", context! { session, ..values })?)
 }
 
 pub(super) async fn submit(
@@ -265,8 +266,36 @@ pub(super) async fn finish_step(
     Ok(response)
 }
 
-/// No login waits for this step. Without the cookie, `/mfa` tells whether it has finished in another tab or expired.
-pub(super) fn leave_step(form_page: &FormPage) -> Result<Response> {
+/// The step that this browser's login waits for.
+async fn find_pending_step(
+    login_service: &LoginService,
+    form_page: &FormPage,
+) -> Result<Option<PendingLoginStep>> {
+    match pending_login_cookie::read(form_page) {
+        Some(token) => login_service.find_pending_step(&token).await,
+        None => Ok(None),
+    }
+}
+
+/// The back button, or a second tab, has opened the page of another step.
+fn go_to_pending_step(form_page: &FormPage, step: PendingLoginStep) -> Result<Response> {
+    redirect(&form_page.request.link_to(match step {
+        PendingLoginStep::SecondFactor => "mfa",
+        PendingLoginStep::NewPassword => "password",
+        PendingLoginStep::Terms => terms::PAGE,
+    }))
+}
+
+/// No login can take the step `left`. If none waits for another step, `/mfa` tells whether it has finished in another tab or
+/// expired.
+async fn leave_step(
+    login_service: &LoginService,
+    form_page: &FormPage,
+    left: PendingLoginStep,
+) -> Result<Response> {
+    if let Some(step) = find_pending_step(login_service, form_page).await?.filter(|step| *step != left) {
+        return go_to_pending_step(form_page, step);
+    }
     let mut response = redirect(&form_page.request.link_to("mfa"))?;
     response.headers_mut().append(header::SET_COOKIE, pending_login_cookie::remove(form_page)?);
     Ok(response)

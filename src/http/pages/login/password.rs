@@ -4,7 +4,7 @@ use axum::extract::State;
 use axum::http::StatusCode;
 use axum::response::Response;
 use hellojohn_service::audit::Requester;
-use hellojohn_service::login::{LoginService, NewPasswordAnswer};
+use hellojohn_service::login::{LoginService, NewPasswordAnswer, PendingLoginStep};
 use hellojohn_service::oauth::Params;
 use hellojohn_service::{Code, Error, Payload, Result};
 use minijinja::context;
@@ -17,6 +17,7 @@ use crate::pages::login;
 use crate::server::extract::Extracted;
 
 const PAGE: &str = "password";
+const STEP: PendingLoginStep = PendingLoginStep::NewPassword;
 
 pub(crate) async fn show(
     State(login_service): State<LoginService>,
@@ -32,7 +33,7 @@ pub(crate) async fn submit(
     Extracted(params): Extracted<Params>,
 ) -> ApiResult<Response> {
     let Some(token) = pending_login_cookie::read(&form_page) else {
-        return Ok(login::leave_step(&form_page)?);
+        return Ok(login::leave_step(&login_service, &form_page, STEP).await?);
     };
     let answer = NewPasswordAnswer {
         token,
@@ -52,9 +53,11 @@ pub(crate) async fn submit(
 }
 
 async fn form(login_service: &LoginService, form_page: &FormPage, error: Option<Error>) -> Result<Response> {
-    let Some(token) = pending_login_cookie::read(form_page) else { return login::leave_step(form_page) };
+    let Some(token) = pending_login_cookie::read(form_page) else {
+        return login::leave_step(login_service, form_page, STEP).await;
+    };
     let Some(user) = login_service.user_of_password_token(&token).await? else {
-        return login::leave_step(form_page);
+        return login::leave_step(login_service, form_page, STEP).await;
     };
     let language = form_page.request.language;
     let wrong = match error.as_ref().map(Error::payload) {

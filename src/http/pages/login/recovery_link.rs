@@ -37,7 +37,7 @@ pub(crate) async fn show(
         format!("/t/{}/account/security", tenant.slug()).parse::<ReturnTo>().map_err(Error::internal)?;
     let mut response = request.page(Some(tenant), "recover_title").show_link(
         text(request.language, "recover_text"),
-        &request.link_and_return("login", None, Some(&security)),
+        &request.link_to_new_login_and_return(None, Some(&security)),
         text(request.language, "log_in"),
     )?;
     let cookie = set_cookie(&form_page, token.secret(), CodePurpose::RecoveryLink.life())?;

@@ -2,6 +2,7 @@
 //! authorization request, and the form's URL names the organization, so the answer is for exactly what the page showed.
 //! The choice of an organization comes first.
 
+use axum::extract::State;
 use axum::http::{StatusCode, Uri};
 use axum::response::Response;
 use hellojohn_control::documents::ResponseMode;
@@ -9,6 +10,7 @@ use hellojohn_control::{ScopeName, Slug};
 use hellojohn_domain::login::return_to::ReturnTo;
 use hellojohn_domain::organizations::OrganizationId;
 use hellojohn_service::audit::Requester;
+use hellojohn_service::login::LoginService;
 use hellojohn_service::oauth::{
     AuthorizationResponse, AuthorizeInput, AuthorizeOutcome, ConsentButton, ConsentPrompt, Params,
     TenantHint, device_user_code,
@@ -25,14 +27,18 @@ use crate::ApiResult;
 use crate::api::oauth2;
 use crate::pages::frame::csrf::{allow_same_origin_referrer, check_answer_form};
 use crate::pages::frame::error::{is_outage, outage_page};
+use crate::pages::frame::form_page::FormPage;
 use crate::pages::frame::html_page::HtmlPage;
 use crate::pages::frame::page_request::PageRequest;
+use crate::pages::frame::page_step::PageStep;
+use crate::pages::login::present_session::{find_user, show_logged_in};
 use crate::server::extract::Extracted;
 
 /// The parameter of the form's URL with the id of the organization that the page named.
 const SHOWN_ORGANIZATION: &str = "shown_organization";
 
 pub(crate) async fn show(
+    State(login_service): State<LoginService>,
     Extracted(requester): Extracted<Requester>,
     visit: PageRequest,
 ) -> ApiResult<Response> {
@@ -41,6 +47,12 @@ pub(crate) async fn show(
         AuthorizeOutcome::Consent(ask) => Ok(question.for_reader(&ask).show(&ask, None)?),
         AuthorizeOutcome::ChooseOrganization(prompt, ask) => {
             Ok(organization_choice::show(question.visit, &ask, &prompt.return_to)?)
+        }
+        // The user has answered, and has come back. The application would not expect a second response.
+        AuthorizeOutcome::Granted(_) if question.visit.step == Some(PageStep::Shown) => {
+            let page = FormPage::at(question.visit)?;
+            let login = find_user(&login_service, &page).await?.ok_or(Code::LoginRequired)?;
+            Ok(show_logged_in(&page.request, &page.tenant, &login, &page.request.target())?)
         }
         other => oauth2::outcome_response(other, &question.visit.path, Some(question.visit.language)),
     }
@@ -153,7 +165,8 @@ impl ConsentPage {
             client => ask.client_name.as_str(),
             action => format!("{here}{shown}"),
             user_code => device_user_code(&self.params),
-            login => self.visit.link_to("login"),
+            login => self.visit.link_to_new_login(),
+            step_url => self.visit.link_to_step("consent", PageStep::Shown),
             policy => client.and_then(|client| client.policy_uri.as_deref()),
             tos => client.and_then(|client| client.tos_uri.as_deref()),
         };

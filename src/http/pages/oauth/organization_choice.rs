@@ -8,6 +8,7 @@ use hellojohn_service::organizations::prompt::OrganizationPrompt;
 use minijinja::{Value, context};
 
 use crate::pages::frame::page_request::PageRequest;
+use crate::pages::frame::page_step::PageStep;
 
 /// `request` is the authorization request, or the path that continues a SAML request.
 pub(crate) fn show(visit: PageRequest, ask: &OrganizationPrompt, request: &ReturnTo) -> Result<Response> {
@@ -27,7 +28,9 @@ pub(crate) fn show(visit: PageRequest, ask: &OrganizationPrompt, request: &Retur
         create => may_create.then(|| visit.link_and_return("account/join", Some(&ask.client_id), Some(request))),
         email => ask.email.as_str(),
         choices => choices.collect::<Vec<Value>>(),
-        login => visit.link_and_return("login", Some(&ask.client_id), Some(request)),
+        login => visit.link_to_new_login_and_return(Some(&ask.client_id), Some(request)),
+        // A SAML request shows this page at its own URL, which has no `return_to`.
+        step_url => visit.return_to.is_some().then(|| visit.link_to_step("consent", PageStep::Shown)),
     };
     visit.page(Some(&hosted), "organization_choice_title").show("organization_choice.html", values)
 }

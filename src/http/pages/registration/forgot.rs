@@ -21,6 +21,9 @@ pub(crate) async fn show(
     if !login_service.sends_links(form_page.tenant.slug()) {
         return Ok(form_page.show_message("forgot_title", "forgot_impossible")?);
     }
+    if form_page.has_mailed() {
+        return Ok(form_page.show_mailed("forgot", "forgot_sent")?);
+    }
     Ok(form_page.show("forgot", values(form_page.request.login_hint.as_deref()))?)
 }
 

@@ -182,6 +182,7 @@ async fn offer(
     };
     let Some(offer) = offer else { return redirect(&choice_of_login_method(&visit, token)) };
     let login = find_login(login_service, &visit, token).await?;
+    let has_session = login.is_some();
     let session =
         login.filter(|(_, login)| login.user.email.key() == offer.email.key() && alert != Some(LOG_IN_AGAIN));
     let cleanup = match &session {
@@ -190,7 +191,8 @@ async fn offer(
         }
         None => StrangerCleanup::None,
     };
-    let (visit, here) = (visit.with_hint(Some(offer.email.as_str())), mailed_link::address_of(token));
+    let (mut visit, here) = (visit.with_hint(Some(offer.email.as_str())), mailed_link::address_of(token));
+    visit.asks_again = has_session;
     let (hosted, back) = (visit.find_tenant()?, format!("/t/{}/join{here}", token.tenant()));
     let page = HtmlPage {
         status: match (alert, refused) {

@@ -7,9 +7,10 @@ use hellojohn_crypto::opaque_token::{OpaqueToken, TokenKind};
 use hellojohn_crypto::secret::SecretString;
 use hellojohn_service::Result;
 use hellojohn_texts::text;
+use minijinja::{Value, context};
 use serde::Deserialize;
 
-use crate::pages::frame::html_page::HtmlPage;
+use crate::pages::frame::html_page::{HtmlPage, MESSAGE};
 use crate::pages::frame::page_request::PageRequest;
 
 /// The query of a mailed link.
@@ -44,6 +45,16 @@ pub(super) fn invalid_link_page(
     token: Option<&OpaqueToken>,
     next: &str,
 ) -> Result<Response> {
+    invalid_link_page_with_offer(visit, token, next, None)
+}
+
+/// The same page, which also offers to go on with the browser's `session`.
+pub(super) fn invalid_link_page_with_offer(
+    visit: PageRequest,
+    token: Option<&OpaqueToken>,
+    next: &str,
+    session: Option<Value>,
+) -> Result<Response> {
     // A mail program may have cut the link, so that only the browser tells the tenant.
     let tenant = token.map(|token| token.tenant().clone()).or_else(|| visit.last_tenant());
     let tenant = tenant.or_else(|| Some(visit.find_tenant().ok()?.slug().clone()));
@@ -60,7 +71,8 @@ pub(super) fn invalid_link_page(
     };
     let words = text(language, "link_dead_text");
     if hosted.is_some() {
-        return page.show_link(words, &visit.link_to(next), text(language, "link_dead_next"));
+        let (link, link_text) = (visit.link_to(next), text(language, "link_dead_next"));
+        return page.show(MESSAGE, context! { text => words, link, link_text, session });
     }
     let words = format!("{words} {}", text(language, "link_dead_elsewhere"));
     page.show_link(&words, &visit.relative("/"), text(language, "error_home"))

@@ -21,21 +21,30 @@ use super::join_profile::read_profile;
 use crate::ApiResult;
 use crate::pages::frame::attribute_fields::{AttributeForm, AttributeOffer, read_attribute_patch};
 use crate::pages::frame::form_page::{FormPage, form_error};
+use crate::pages::frame::kept_value::KeptValue;
+use crate::pages::frame::page_step::PageStep;
 use crate::pages::frame::password_rules::{describe_password_errors, describe_password_rules};
+use crate::pages::login::present_session::offer_session;
 use crate::pages::login::{self, mail_code};
 use crate::server::extract::Extracted;
 use crate::server::state::AppState;
 
 pub(crate) async fn show(
     State(login_service): State<LoginService>,
+    Extracted(requester): Extracted<Requester>,
     form_page: FormPage,
 ) -> ApiResult<Response> {
     client_of(&form_page)?;
     if !form_page.tenant.may_register() {
         return Ok(registration_closed(&form_page)?);
     }
+    if form_page.has_mailed() {
+        return Ok(form_page.show_mailed("register", "inbox_text")?);
+    }
+    let session = offer_session(&login_service, &requester, &form_page).await;
     let typed = TypedUser { email: form_page.request.login_hint.as_deref(), ..TypedUser::default() };
-    Ok(form_page.show("register", values(&login_service, &form_page, typed, &RegisterErrors::default()))?)
+    let values = values(&login_service, &form_page, typed, &RegisterErrors::default());
+    Ok(form_page.show("register", context! { session, ..values })?)
 }
 
 pub(crate) async fn submit(
@@ -100,28 +109,38 @@ async fn begin_by_code(
     begun.or_else(|error| show_error(login_service, form_page, TypedUser::of(sent), error))
 }
 
+/// The form for a visitor who has entered the right code.
+pub(crate) fn ask_for_profile(
+    login_service: &LoginService,
+    form_page: &FormPage,
+    code: &SecretString,
+) -> Result<Response> {
+    let email = form_page.request.login_hint.as_deref();
+    let typed = TypedUser { email, proven_code: Some(code), ..TypedUser::default() };
+    form_page.show("register", values(login_service, form_page, typed, &RegisterErrors::default()))
+}
+
 /// Asks a visitor who has entered the right code for their profile, and then creates the account.
 pub(crate) async fn finish_by_code(
     state: &AppState,
     requester: &Requester,
     form_page: &FormPage,
     params: &Params,
-    newcomer: &ProvenNewcomer,
+    (newcomer, code): (&ProvenNewcomer, &SecretString),
 ) -> Result<Response> {
+    let (login_service, request) = (&state.login_service, &form_page.request);
+    if params.iter().all(|(name, _)| name != "given_name") {
+        let shown = ask_for_profile(login_service, form_page, code)?;
+        return KeptValue::SignUpCode.keep(request, request.form_cookie.cookie(), code.expose(), shown);
+    }
     let profile = read_profile(form_page.tenant.document(), params);
     let typed = TypedUser {
         given_name: profile.given_name.as_deref(),
         family_name: profile.family_name.as_deref(),
-        email: form_page.request.login_hint.as_deref(),
+        email: request.login_hint.as_deref(),
         custom: Some(&profile.custom),
-        proven_code: params.secret("code"),
+        proven_code: Some(code),
     };
-    let login_service = &state.login_service;
-    if params.iter().all(|(name, _)| name != "given_name") {
-        let typed = TypedUser { custom: None, ..typed };
-        return form_page
-            .show("register", values(login_service, form_page, typed, &RegisterErrors::default()));
-    }
     let reached = match check_name(params) {
         Ok(()) => Box::pin(state.registration.sign_up_by_code(requester, newcomer, &profile)).await,
         Err(error) => Err(error),
@@ -221,6 +240,7 @@ fn values(
         signs_up_by_code => tenant.settings.signs_up_by_code(),
         proven_code => proven_code.map(SecretString::expose),
         code_action => form_page.request.link_to("code"),
+        step_url => proven_code.map(|_| form_page.request.link_to_step("code", PageStep::Profile)),
         given_name => given_name.unwrap_or_default(),
         family_name => family_name.unwrap_or_default(),
         email => email.unwrap_or_default(),

@@ -14,12 +14,14 @@ use hellojohn_texts::text;
 use minijinja::context;
 
 use super::invitation::{InvitationPage, take_name};
-use super::mailed_link::{self, MailedLinkQuery, invalid_link_page};
+use super::mailed_link::{self, MailedLinkQuery, invalid_link_page, invalid_link_page_with_offer};
 use crate::ApiResult;
 use crate::pages::frame::form_page::FormPage;
 use crate::pages::frame::html_page::HtmlPage;
 use crate::pages::frame::page_request::PageRequest;
+use crate::pages::frame::page_step::PageStep;
 use crate::pages::frame::password_rules::{describe_password_errors, describe_password_rules};
+use crate::pages::login::present_session::{find_user, offer_session};
 use crate::pages::{login, required_field};
 use crate::server::extract::{Extracted, PathTenant, Query};
 
@@ -34,6 +36,11 @@ pub(crate) async fn show(
     visit: PageRequest,
     Query(MailedLinkQuery { token }): Query<MailedLinkQuery>,
 ) -> ApiResult<Response> {
+    if visit.step == Some(PageStep::Done) {
+        let form_page = FormPage::at(visit)?;
+        let is_logged_in = find_user(&login_service, &form_page).await?.is_some();
+        return Ok(show_done(&form_page, "reset_done_title", is_logged_in)?);
+    }
     Ok(match token.and_then(|token| mailed_link::parse_token(below.as_ref(), &token)) {
         Some(token) => {
             Box::pin(form(&login_service, &registration_service, &requester, visit, &token, &[])).await
@@ -113,14 +120,11 @@ fn done(
     is_newcomer: bool,
     reached: Option<LoginOutcome>,
 ) -> Result<Response> {
-    let (visit, language) = (&form_page.request, form_page.request.language);
-    let page = visit
-        .page(Some(&form_page.tenant), if is_newcomer { "welcome_done_title" } else { "reset_done_title" });
+    let visit = &form_page.request;
+    let title = if is_newcomer { "welcome_done_title" } else { "reset_done_title" };
     match reached {
         Some(LoginOutcome::Session(NewSession::Browser(start))) if visit.return_to.is_none() => {
-            let (account, to_account) =
-                (visit.link_to_with_client("account", None), text(language, "to_account"));
-            let mut response = page.show_end(text(language, "reset_done_in"), &account, to_account)?;
+            let mut response = show_done(&form_page, title, true)?;
             response
                 .headers_mut()
                 .append(header::SET_COOKIE, visit.rules.add_session(&visit.headers, &start.token)?);
@@ -130,10 +134,34 @@ fn done(
             form_page.request.form_cookie.add_to(visit, login::continue_login(&form_page, reached)?)
         }
         None => {
-            let link = form_page.request.with_hint(Some(email)).link_to("login");
-            page.show_link(text(language, "reset_done_text"), &link, text(language, "log_in"))
+            let FormPage { request, tenant } = form_page;
+            show_done(&FormPage { request: request.with_hint(Some(email)), tenant }, title, false)
         }
     }
+}
+
+fn show_done(FormPage { request, tenant }: &FormPage, title: &str, is_logged_in: bool) -> Result<Response> {
+    let (language, here) = (request.language, request.link_to_step("reset", PageStep::Done));
+    let page = HtmlPage { here: Some(&here), ..request.page(Some(tenant), title) };
+    if is_logged_in {
+        let account = request.link_to_with_client("account", None);
+        return page.show_end(text(language, "reset_done_in"), &account, text(language, "to_account"));
+    }
+    page.show_link(text(language, "reset_done_text"), &request.link_to("login"), text(language, "log_in"))
+}
+
+/// The back button leads here after the link has logged the user in.
+async fn show_used_link(
+    login_service: &LoginService,
+    requester: &Requester,
+    visit: PageRequest,
+    token: &OpaqueToken,
+) -> Result<Response> {
+    let visit = visit.on_kept_way(token.tenant(), None);
+    let Ok(tenant) = visit.find_tenant() else { return invalid_link_page(visit, Some(token), NEW) };
+    let form_page = FormPage { request: visit, tenant };
+    let session = offer_session(login_service, requester, &form_page).await;
+    invalid_link_page_with_offer(form_page.request, Some(token), NEW, session)
 }
 
 async fn form(
@@ -146,7 +174,7 @@ async fn form(
 ) -> Result<Response> {
     let account = match registration_service.check_reset_token(requester, token.secret()).await {
         Err(error) if error.code() == Code::InvalidMailToken => {
-            return invalid_link_page(visit, Some(token), NEW);
+            return Box::pin(show_used_link(login_service, requester, visit, token)).await;
         }
         // Other errors may be gone when the form is sent.
         found => found.ok(),

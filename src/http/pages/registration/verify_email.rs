@@ -2,10 +2,10 @@
 
 use axum::extract::State;
 use axum::response::Response;
-use hellojohn_service::Code;
 use hellojohn_service::audit::Requester;
 use hellojohn_service::oauth::{PageTenant, Params};
 use hellojohn_service::registration::RegistrationService;
+use hellojohn_service::{Code, Result};
 use hellojohn_texts::{fill, text};
 use minijinja::context;
 
@@ -13,6 +13,7 @@ use super::mailed_link::{self, MailedLinkQuery, invalid_link_page};
 use crate::ApiResult;
 use crate::pages::frame::html_page::HtmlPage;
 use crate::pages::frame::page_request::PageRequest;
+use crate::pages::frame::page_step::PageStep;
 use crate::pages::required_field;
 use crate::server::extract::{Extracted, PathTenant, Query};
 
@@ -24,6 +25,9 @@ pub(crate) async fn show(
     visit: PageRequest,
     Query(MailedLinkQuery { token }): Query<MailedLinkQuery>,
 ) -> ApiResult<Response> {
+    if visit.step == Some(PageStep::Done) {
+        return Ok(show_done(&visit)?);
+    }
     let token = token.and_then(|token| mailed_link::parse_token(below.as_ref(), &token));
     let Some(token) = token else { return Ok(invalid_link_page(visit, None, NEW)?) };
     let (action, here) = (visit.link_to("verify-email"), mailed_link::address_of(&token));
@@ -45,13 +49,7 @@ pub(crate) async fn confirm(
         return Ok(invalid_link_page(visit, None, NEW)?);
     };
     let shown = match registration_service.verify_email(&requester, &sent, &visit.sessions()).await {
-        Ok(client_id) => {
-            let visit = visit.on_kept_way(token.tenant(), client_id.as_ref());
-            let (language, hosted) = (visit.language, visit.find_tenant().ok());
-            let (link, words) = link_onward(&visit, hosted.as_ref());
-            let page = visit.page(hosted.as_ref(), "verify_done_title");
-            page.show_link(text(language, "verify_done_text"), &link, &words)
-        }
+        Ok(client_id) => show_done(&visit.on_kept_way(token.tenant(), client_id.as_ref())),
         Err(error) if error.code() == Code::InvalidMailToken => invalid_link_page(visit, Some(&token), NEW),
         Err(error) => Err(error),
     };
@@ -70,4 +68,12 @@ fn link_onward(visit: &PageRequest, hosted: Option<&PageTenant>) -> (String, Str
     }
     let words = text(visit.language, if visit.return_to.is_some() { "go_on" } else { "to_account" });
     (visit.target(), words.to_owned())
+}
+
+fn show_done(visit: &PageRequest) -> Result<Response> {
+    let (language, hosted) = (visit.language, visit.find_tenant().ok());
+    let (link, words) = link_onward(visit, hosted.as_ref());
+    let here = visit.link_to_step("verify-email", PageStep::Done);
+    let page = HtmlPage { here: Some(&here), ..visit.page(hosted.as_ref(), "verify_done_title") };
+    page.show_link(text(language, "verify_done_text"), &link, &words)
 }

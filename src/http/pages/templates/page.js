@@ -2,6 +2,10 @@
 const all = selector => document.querySelectorAll(selector);
 const swap = button => [button.lastChild.textContent, button.dataset.other] = [button.dataset.other, button.textContent];
 
+// Puts a GET of this step into the history, so that a reload and the back button send no form again.
+const stepUrl = document.currentScript.dataset.url;
+if (stepUrl !== undefined) history.replaceState(null, "", stepUrl ? stepUrl + location.hash : location.href);
+
 // Shows a password, and hides it before the browser could remember it as plain text.
 for (const button of all("button.show")) {
   const field = button.previousElementSibling;

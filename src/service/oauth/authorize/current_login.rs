@@ -9,6 +9,7 @@ use hellojohn_control::documents::Tenant;
 use hellojohn_crypto::cookie_tokens::CookieTokens;
 use hellojohn_domain::accounts::user::{User, UserId};
 use hellojohn_domain::login::provider_mfa::has_trusted_mfa;
+use hellojohn_domain::login::return_to::ReturnTo;
 use hellojohn_domain::oauth::authorization_code::AuthorizingSession;
 use hellojohn_domain::organizations::OrganizationId;
 use hellojohn_domain::sessions::browser_session::BrowserSession;
@@ -79,6 +80,22 @@ impl OAuthService {
             Err(refusal) if refusal.needs_factor() => Some(CurrentLogin { lacks_mfa: true, ..login }),
             Err(_) => None,
         })
+    }
+
+    /// The URL that repeats a request which waits at the login page, if the browser's session meets it by now. The request
+    /// then begins anew. So whatever else the session lacks leads to the login page, and that offers the session no more.
+    ///
+    /// # Errors
+    /// Those of an invalid request; `storage_unavailable`.
+    pub async fn resume_with_session(&self, asked: &AuthorizeInput<'_>) -> Result<Option<ReturnTo>> {
+        let tenant_client = self.find_enabled_client(asked.path.clone(), asked.params)?;
+        let Some(login) = self.current_login(asked, &tenant_client).await? else { return Ok(None) };
+        let (request, now) = (AuthorizationRequest::parse(asked.params, &tenant_client)?, self.0.clock.now());
+        // The request has seen a session that is older than itself, and has asked for a login all the same.
+        let was_refused = self.began_at(asked, &tenant_client, now).is_some_and(|begun| login.began < begun);
+        let is_expected = request.expected_user.is_none_or(|meant| meant == login.user);
+        let suffices = !was_refused && is_expected && login.satisfies(&request, None, now);
+        suffices.then(|| self.return_to(asked, &tenant_client, now)).transpose()
     }
 
     /// For a request that wants two factors. A user without a second one passes, or sets one up if it is required.

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use hellojohn_domain::runtime::clock::{Clock as _, SystemClock};
+use serde_json::json;
 
 use super::app::WELCOME;
 use super::{BrowserTestNode, PASSWORD};
@@ -41,4 +42,68 @@ async fn old_pages_lead_on() {
     browser.back().await;
     browser.reach("Log in").await;
     assert!(browser.text().await.contains("You are logged in as ann@example.com"));
+}
+
+/// The login page, a refusal, the set-up of TOTP, the recovery codes and the consent.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn each_step_survives_a_reload_the_back_button_and_a_second_tab() {
+    const SET_UP: &str = "Set up MFA";
+    const CONSENT: &str = "Allow Bookshop to use your account?";
+    let Some(browser) = Browser::start("no step of a login was reloaded").await else { return };
+    let site = BrowserTestNode::start().await;
+    site.register(ANN).await;
+    let settings = json!({"settings": {"logins": {"requireMfa": true}}});
+    let written = async || {
+        (site.admin.put("/v1/admin/tenants/acme", settings.clone()).await.status == 200).then_some(())
+    };
+    site.wait_for("requiring MFA", written).await;
+    let read = async |selector: &str| {
+        let script = format!("return document.querySelector('{selector}').textContent");
+        browser.run(&script).await.as_str().unwrap().replace(' ', "")
+    };
+
+    browser.open(&site.authorize(&[("scope", "openid")])).await;
+    browser.reach("Log in").await;
+    let waiting_tab = browser.open_tab().await;
+    browser.open(&site.authorize(&[("scope", "openid offline_access")])).await;
+    browser.fill("Email address", ANN).await;
+    browser.fill("Password", "a wrong one").await;
+    browser.enter().await;
+    browser.reach("Log in").await;
+    browser.fill("Password", PASSWORD).await;
+    browser.enter().await;
+    browser.reach(SET_UP).await;
+    browser.back().await;
+    browser.reach("Log in").await;
+    browser.follow("Continue as ann@example.com").await;
+    browser.reach(SET_UP).await;
+
+    browser.follow("Use an authenticator app").await;
+    browser.reach(SET_UP).await;
+    let secret = read(".key").await;
+    browser.reload().await;
+    assert_eq!(read(".key").await, secret);
+    browser.fill("6-digit code", &totp(&secret, SystemClock.now())).await;
+    browser.enter().await;
+    browser.reach(SET_UP).await;
+    let codes = read(".codes").await;
+    browser.reload().await;
+    assert_eq!(read(".codes").await, codes);
+    browser.follow("I've saved them").await;
+    browser.reach(CONSENT).await;
+    browser.reload().await;
+    browser.follow("Allow").await;
+    browser.reach(WELCOME).await;
+    site.redeem(&site.app.take().params["code"]).await;
+    for _ in 0..2 {
+        browser.back().await;
+        browser.reach("Log in").await;
+        assert!(browser.text().await.contains("You are logged in as ann@example.com"));
+    }
+
+    browser.switch_to(&waiting_tab).await;
+    browser.reload().await;
+    browser.follow("Continue as ann@example.com").await;
+    browser.reach(WELCOME).await;
+    site.redeem(&site.app.take().params["code"]).await;
 }
