@@ -179,4 +179,7 @@ pub struct GroupMemberChange {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(with = "Option<String>", extend("format" = "date-time", "example" = "2030-01-31T17:00:00Z"))]
     pub until: Option<Timestamp>,
+    /// A membership that has an expiry keeps it, with or without `until`.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub keep_expiry: bool,
 }

@@ -58,6 +58,20 @@ operations! {
         codes: [TenantNotFound, UserNotFound, UpgradePending, TenantDbMissing, TenantDbError],
     }
 
+    /// Change the expiry of a role or membership
+    ///
+    /// The account must have the role or group directly (`not_member`), and not from a source (`from_source`). A permanent
+    /// one can get an expiry too.
+    SetUserRoleExpiry(user_id: USER_ID, role: ROLE) = Put "/v1/admin/rbac/users/{user_id}/roles/{role}/expiry" {
+        tag: "rbac", plane: User, guard: Auth::MANAGE_USERS,
+        parameters: [TENANT_ID_OR_OWN],
+        request: RequiredJson<RoleExpiryChange>,
+        example: r#"{"until": "2030-01-31T17:00:00Z"}"#,
+        response: RolesAnswer,
+        statuses: [200: ROLES],
+        codes: [TenantNotFound, UserNotFound, UpgradePending, TenantDbMissing, TenantDbError],
+    }
+
     /// List the permissions of a role
     ///
     /// An unknown role has no permissions.
@@ -142,10 +156,34 @@ pub struct RoleChange {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(with = "Option<String>", extend("format" = "date-time", "example" = "2030-01-31T17:00:00Z"))]
     pub until: Option<Timestamp>,
+    /// A role in `add` that has an expiry keeps it, with or without `until`.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub keep_expiry: bool,
     /// Set it if you found the user by the email address. A self-registered user whose email address is not confirmed then gets
     /// no role (`email_unverified`).
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub by_email: bool,
+}
+
+/// Send one of the two fields.
+#[derive(Debug, Clone, Copy, Default, Serialize, Deserialize, JsonSchema)]
+#[serde(default, deny_unknown_fields)]
+#[schemars(extend("x-minimal" = ["until"]))]
+#[schemars(extend("x-exclusive" = ["until", "permanent"]))]
+pub struct RoleExpiryChange {
+    /// The new expiry.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "Option<String>", extend("format" = "date-time", "example" = "2030-01-31T17:00:00Z"))]
+    pub until: Option<Timestamp>,
+    /// Removes the expiry.
+    pub permanent: bool,
+}
+
+impl RoleExpiryChange {
+    /// `None` makes the role permanent.
+    pub fn to(until: Option<Timestamp>) -> Self {
+        Self { until, permanent: until.is_none() }
+    }
 }
 
 #[derive(Debug, Serialize, Deserialize, JsonSchema)]

@@ -63,7 +63,7 @@ pub enum GroupsCommand {
     /// Add users to a group
     ///
     /// If one of the users does not exist, the command adds none. Without --until or --for, the memberships become
-    /// permanent.
+    /// permanent, unless you add --keep-expiry. `hellojohn users expire --role` changes the expiry of a member.
     #[command(after_long_help = "Examples:
   hellojohn admin groups add --tenant acme engineering ann@example.com bob@example.com
   hellojohn admin groups add --tenant acme engineering ann@example.com --until friday
@@ -142,6 +142,9 @@ pub struct GroupMemberArgs {
 pub struct AddGroupMembersArgs {
     #[command(flatten)]
     expiry: ExpiryOptions,
+    /// Leave an existing expiry as it is
+    #[arg(long)]
+    keep_expiry: bool,
     #[command(flatten)]
     members: GroupMemberArgs,
 }
@@ -186,10 +189,10 @@ impl GroupsCommand {
                 let members = list.body()?;
                 context.terminal.show(&json!({ "items": list.json }), || member_table(&members))?;
             }
-            Self::Add(AddGroupMembersArgs { expiry, members }) => {
-                members.change(true, expiry.resolve(context), context).await?;
+            Self::Add(AddGroupMembersArgs { expiry, keep_expiry, members }) => {
+                members.change(true, expiry.resolve(context), *keep_expiry, context).await?;
             }
-            Self::Remove(members) => members.change(false, None, context).await?,
+            Self::Remove(members) => members.change(false, None, false, context).await?,
         }
         Ok(ExitKind::Ok)
     }
@@ -222,6 +225,7 @@ impl GroupMemberArgs {
         &self,
         adds: bool,
         until: Option<Timestamp>,
+        keep_expiry: bool,
         context: &mut CommandContext<'_>,
     ) -> Result<(), CommandError> {
         let (api, mut ids) = (self.group.connection.authorised(context).await?, BTreeSet::new());
@@ -229,7 +233,7 @@ impl GroupMemberArgs {
             ids.insert(user.find_id(&api, &self.group.tenant).await?);
         }
         let by_email = self.users.iter().any(|user| matches!(user, UserArgument::Email(_)));
-        let mut change = GroupMemberChange { by_email, until, ..GroupMemberChange::default() };
+        let mut change = GroupMemberChange { by_email, until, keep_expiry, ..GroupMemberChange::default() };
         let (users, done) = if adds { (&mut change.add, "added") } else { (&mut change.remove, "removed") };
         users.extend(&ids);
         api.send(ChangeGroupMembers::call(&self.group.tenant, &self.group.name).body(&change)).await?;
@@ -237,6 +241,7 @@ impl GroupMemberArgs {
         if let Some(until) = until {
             shown["until"] = json!(until);
             text.push_str(&format!(", until {until}"));
+            text.push_str(if keep_expiry { " or their present expiry" } else { "" });
         }
         context.terminal.show(&shown, || text)
     }

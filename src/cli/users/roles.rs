@@ -14,7 +14,7 @@ use crate::user_argument::UserArgument;
 
 /// List, add and remove the roles and groups of a user
 ///
-/// Without --until or --for, the added roles become permanent.
+/// Without --until or --for, the added roles become permanent, unless you add --keep-expiry.
 #[derive(Debug, Args)]
 #[command(after_long_help = "Examples:
   hellojohn users roles --tenant acme ann@example.com
@@ -31,6 +31,9 @@ pub struct UserRolesArgs {
     remove: Vec<Role>,
     #[command(flatten)]
     expiry: ExpiryOptions,
+    /// Leave an existing expiry as it is
+    #[arg(long, requires = "add")]
+    keep_expiry: bool,
     /// Tenant of the user
     #[arg(long, value_name = "SLUG", value_parser = Slug::parse)]
     tenant: Slug,
@@ -40,7 +43,7 @@ pub struct UserRolesArgs {
 
 impl UserRolesArgs {
     pub(super) async fn run(&self, context: &mut CommandContext<'_>) -> Result<ExitKind, CommandError> {
-        let Self { user, add, remove, expiry, tenant, connection } = self;
+        let Self { user, add, remove, expiry, keep_expiry, tenant, connection } = self;
         let until = expiry.resolve(context);
         if until.is_some() && add.is_empty() {
             return Err(CommandError::usage(
@@ -53,7 +56,13 @@ impl UserRolesArgs {
             api.send(GetUserRoles::call(&id).tenant(tenant)).await?
         } else {
             let by_email = matches!(user, UserArgument::Email(_));
-            let change = RoleChange { add: add.clone(), remove: remove.clone(), until, by_email };
+            let change = RoleChange {
+                add: add.clone(),
+                remove: remove.clone(),
+                until,
+                keep_expiry: *keep_expiry,
+                by_email,
+            };
             api.send(ChangeUserRoles::call(&id).tenant(tenant).body(&change)).await?
         };
         let RolesAnswer { roles, expires_at } = answer.body()?;

@@ -13,7 +13,7 @@ use hellojohn_api::operations::organizations::{
     CreateOrganization, EditOrganization, OrganizationMemberChange, PutOrganizationMember,
     RemoveOrganizationMember,
 };
-use hellojohn_api::operations::rbac::{ChangeUserRoles, RoleChange};
+use hellojohn_api::operations::rbac::{ChangeUserRoles, RoleChange, RoleExpiryChange, SetUserRoleExpiry};
 use hellojohn_api::operations::tenants::PutTenant;
 use hellojohn_api::operations::users::{EditUser, GetUser};
 use hellojohn_api::{Operation as _, UntypedCall};
@@ -166,6 +166,10 @@ impl VisitParts {
             for role in &remove {
                 summary.add_sentence(self.word_role(&user, role.as_str(), false), None);
             }
+        } else if call.is_of(SetUserRoleExpiry::SPEC) {
+            let RoleExpiryChange { until, .. } = from_value(&call.body).unwrap_or_default();
+            let role = path_value(call, "{role}").unwrap_or_default();
+            summary.add_sentence(self.word_role(&user, &role, true), until);
         } else if call.is_of(PutOrganizationMember::SPEC) {
             let OrganizationMemberChange { roles, .. } = from_value(&call.body).unwrap_or_default();
             let name = if roles.is_empty() { "console_effect_member" } else { "console_effect_member_as" };

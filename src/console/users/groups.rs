@@ -183,7 +183,8 @@ async fn add_pasted(visit: &Visit, pasted: &str) -> Result<ApiReply, ApiProblem>
         let message = format!("no user has the email address {}", unknown.join(", "));
         return Err(Error::invalid_field("emails", "user_not_found", message).into());
     }
-    let change = GroupMemberChange { add: Vec::from_iter(ids), remove: Vec::new(), by_email: true, until };
+    let (add, keep_expiry) = (Vec::from_iter(ids), until.is_none());
+    let change = GroupMemberChange { add, remove: Vec::new(), by_email: true, until, keep_expiry };
     change_members(visit, &visit.id, &change).await
 }
 

@@ -200,8 +200,8 @@ async fn act_on_selected(visit: &Visit) -> Shown {
         }
         _ => {
             let group = visit.value("add_to");
-            change_members(visit, group, &GroupMemberChange { add: ids, ..GroupMemberChange::default() })
-                .await?;
+            let change = GroupMemberChange { add: ids, keep_expiry: true, ..GroupMemberChange::default() };
+            change_members(visit, group, &change).await?;
             go_to(&visit.tenant_page(&format!("{}?done=saved", group_path(group))))
         }
     }

@@ -158,6 +158,7 @@ async fn change(
             add: roles("add")?,
             remove: roles("remove")?,
             until: read_expiry(visit, "until")?,
+            keep_expiry: visit.value("until").is_empty(),
             by_email: false,
         };
         return visit.send(ChangeUserRoles::call(id).tenant(&visit.slug).body(&change)).await;

@@ -135,6 +135,8 @@ stable_names! {
         MakeRecoveryLink = "user.recovery_link",
         /// The roles of an account changed.
         ChangeRoles = "user.roles",
+        /// The expiry of a role or membership was set or removed.
+        ChangeRoleExpiry = "user.role_expiry",
         /// The permissions of a role changed.
         ChangePermissions = "role.permissions",
         /// A batch of accounts was imported.

@@ -60,6 +60,17 @@ impl HeldRoles {
             .collect()
     }
 
+    /// Whether a role with this present name is stored. Deleted groups are left out.
+    pub fn has_stored(&self, tenant: &Tenant, name: &str) -> bool {
+        !tenant.deleted_groups.contains(name)
+            && self.0.keys().any(|role| tenant.present_name(role.as_str()) == name)
+    }
+
+    /// Whether any source maps the stored role that has this present name.
+    pub fn is_mapped(&self, tenant: &Tenant, name: &str) -> bool {
+        SourceKind::ALL.into_iter().any(|kind| self.is_mapped_by(tenant, name, kind))
+    }
+
     /// Whether a source of this kind maps the stored role that has this present name.
     pub fn is_mapped_by(&self, tenant: &Tenant, name: &str, kind: SourceKind) -> bool {
         let prefix = kind.qualify("");

@@ -53,7 +53,7 @@ pub(crate) async fn check_added_roles_expire(
     let expiries = work.roles().held(user.id).await?.expiries(tenant);
     let Some(role) = added.iter().find(|role| !expiries.contains_key(role.as_str())) else { return Ok(()) };
     let why = format!(
-        "{} already has {role} without an expiry; remove it first, at its source if it has one. Nothing was changed",
+        "{} already has {role} without an expiry; change its expiry instead, or remove it at its source. Nothing was changed",
         user.label()
     );
     Err(Error::invalid_field("until", "permanent", why))

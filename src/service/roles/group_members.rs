@@ -4,12 +4,12 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use hellojohn_api::operations::rbac::CountedRole;
-use hellojohn_control::{Slug, TenantEntry, Timestamp};
+use hellojohn_control::{Slug, TenantEntry};
 use hellojohn_domain::accounts::user::UserId;
 use hellojohn_domain::roles::role::Role;
 use hellojohn_store::pg::roles::holders::RoleHolder;
 
-use super::{NameChanges, RoleService};
+use super::{AdditionTerms, NameChanges, RoleService};
 use crate::accounts::expiry::{check_added_roles_expire, check_expiry};
 use crate::accounts::lookup::lock_user;
 use crate::audit::{AdminAction, AdminEvent, Administrator};
@@ -75,8 +75,7 @@ impl RoleService {
             .await?)
     }
 
-    /// Adds and removes members, all or none. Each user gets an audit event. `by_email` says that the caller has found the
-    /// new members by their email addresses. Their memberships expire at `until`.
+    /// Adds and removes members, all or none. Each user gets an audit event.
     ///
     /// # Errors
     /// `tenant_not_found`, `group_not_found`, `user_not_found`, `validation_failed`, `upgrade_pending`, `storage_unavailable`.
@@ -86,16 +85,12 @@ impl RoleService {
         tenant: &Slug,
         group: &Role,
         change: &NameChanges<UserId>,
-        by_email: bool,
-        until: Option<Timestamp>,
+        terms: AdditionTerms,
     ) -> Result<()> {
         let event = AdminEvent::of_tenant(by, AdminAction::ChangeGroup, tenant).to(group.as_str());
         self.0
             .stores
-            .audit_refusal(
-                &event,
-                self.try_change_members(&event, tenant, group, change, by_email, until).await,
-            )
+            .audit_refusal(&event, self.try_change_members(&event, tenant, group, change, terms).await)
             .await
     }
 
@@ -105,10 +100,10 @@ impl RoleService {
         tenant: &Slug,
         group: &Role,
         change: &NameChanges<UserId>,
-        by_email: bool,
-        until: Option<Timestamp>,
+        terms: AdditionTerms,
     ) -> Result<()> {
         let entry = self.entry_with_group(event.by, tenant, group)?;
+        let AdditionTerms { by_email, until, .. } = terms;
         change.check(MAX_CHANGED_MEMBERS, "", |_| false)?;
         check_expiry(&self.0.plane.view(), "until", until, self.0.clock.now())?;
         // Accounts are locked in the order of their ids, so that two requests cannot deadlock.
@@ -125,7 +120,8 @@ impl RoleService {
             if by_email && !add.is_empty() {
                 self.0.accounts.check_owns_email(&mut work, &user, "add").await?;
             }
-            work.roles().change_user_until(*id, add, remove, until, self.0.clock.now()).await?;
+            let added = terms.roles_to_store(&mut work, &entry.tenant, *id, add).await?;
+            work.roles().change_user_until(*id, &added, remove, until, self.0.clock.now()).await?;
             if until.is_some() {
                 check_added_roles_expire(&mut work, &entry.tenant, &user, add).await?;
             }

@@ -1,7 +1,7 @@
 //! Who has which role or group, and which permissions a role gives. All of it lies in the user database, and needs no quorum.
 //!
-//! `user_roles`, `permissions` and `group_members` are for administrators. In `membership_requests` a user asks for a group,
-//! and an approver decides. The groups themselves are settings of the tenant, which `control_plane` writes.
+//! `user_roles`, `role_expiry`, `permissions` and `group_members` are for administrators. In `membership_requests` a user asks for a
+//! group, and an approver decides. The groups themselves are settings of the tenant, which `control_plane` writes.
 //!
 //! `HeldRoles::of_session` in `src/domain/roles/` says which roles count in a session. `users::expiry` removes expired roles.
 //!
@@ -11,6 +11,7 @@ mod group_members;
 mod membership_requests;
 mod name_changes;
 mod permissions;
+mod role_expiry;
 mod user_roles;
 
 use std::sync::Arc;
@@ -24,6 +25,7 @@ use hellojohn_domain::runtime::rng::Rng;
 pub use self::membership_requests::RequestableGroup;
 pub use self::name_changes::NameChanges;
 pub(crate) use self::permissions::{check_permissions, write_permissions};
+pub use self::role_expiry::AdditionTerms;
 pub(crate) use self::user_roles::{MAX_ROLES, check_known_to_all};
 use crate::Result;
 use crate::access::AccessPolicy;

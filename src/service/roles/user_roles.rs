@@ -4,12 +4,12 @@
 use hellojohn_api::operations::rbac::RolesAnswer;
 use hellojohn_control::documents::TenantRole;
 use hellojohn_control::format::{APPLICATIONS_FORMAT, FIRST_FORMAT, PRODUCTS_FORMAT};
-use hellojohn_control::{Reject, Slug, TenantEntry, Timestamp, View};
+use hellojohn_control::{Reject, Slug, TenantEntry, View};
 use hellojohn_domain::accounts::user::UserId;
 use hellojohn_domain::roles::role::Role;
 
 use super::name_changes::check_count;
-use super::{NameChanges, RoleService};
+use super::{AdditionTerms, NameChanges, RoleService};
 use crate::accounts::expiry::{check_added_roles_expire, check_expiry, check_roles_do_not_outlast};
 use crate::accounts::lookup::{find_user, lock_user};
 use crate::audit::{AdminAction, AdminEvent, Administrator};
@@ -35,8 +35,7 @@ impl RoleService {
         Ok(RolesAnswer { roles: without_deleted_groups(&entry, roles), expires_at })
     }
 
-    /// Adds and removes roles of an account. The added ones expire at `until`. `by_email` says that the caller has found the
-    /// account by its email address. Returns its roles.
+    /// Adds and removes roles of an account. Returns its roles.
     ///
     /// # Errors
     /// `tenant_not_found`, `user_not_found`; `validation_failed` for a role in both lists, a reserved role, or too many roles;
@@ -47,14 +46,13 @@ impl RoleService {
         tenant: &Slug,
         id: UserId,
         change: &NameChanges<Role>,
-        by_email: bool,
-        until: Option<Timestamp>,
+        terms: AdditionTerms,
     ) -> Result<RolesAnswer> {
         let object = id.to_string();
         let event = AdminEvent::of_tenant(by, AdminAction::ChangeRoles, tenant).to(&object);
         self.0
             .stores
-            .audit_refusal(&event, self.try_change_roles(&event, tenant, id, change, by_email, until).await)
+            .audit_refusal(&event, self.try_change_roles(&event, tenant, id, change, terms).await)
             .await
     }
 
@@ -64,10 +62,10 @@ impl RoleService {
         tenant: &Slug,
         id: UserId,
         change: &NameChanges<Role>,
-        by_email: bool,
-        until: Option<Timestamp>,
+        terms: AdditionTerms,
     ) -> Result<RolesAnswer> {
         let entry = self.entry(event.by, tenant)?;
+        let AdditionTerms { by_email, until, .. } = terms;
         change.check(MAX_ROLES, RESERVED_ROLES, |role| role.is_system() && !self.may_have(&entry, role))?;
         if change.add.iter().any(Role::is_system) {
             event.by.rights.check_task(AdminTask::Manage)?;
@@ -86,9 +84,10 @@ impl RoleService {
             self.0.accounts.check_owns_email(&mut work, &user, "add").await?;
         }
         let (now, before) = (self.0.clock.now(), work.roles().held(id).await?);
+        let added = terms.roles_to_store(&mut work, &entry.tenant, id, &change.add).await?;
         let roles = work
             .roles()
-            .change_user_until(id, &change.add, &change.remove, until, now)
+            .change_user_until(id, &added, &change.remove, until, now)
             .await?
             .ok_or(Code::UserNotFound)?;
         if until.is_some() {
@@ -138,7 +137,7 @@ fn format_of_role(role: &Role) -> u16 {
     }
 }
 
-fn without_deleted_groups(entry: &TenantEntry, mut roles: Vec<Role>) -> Vec<Role> {
+pub(super) fn without_deleted_groups(entry: &TenantEntry, mut roles: Vec<Role>) -> Vec<Role> {
     roles.retain(|role| !entry.tenant.deleted_groups.contains(role.as_str()));
     roles
 }

@@ -12,7 +12,7 @@ use crate::openapi::requests::{RequestParameters, TENANT};
 use crate::world::{TestAnswer, World, text_of};
 
 /// Operations whose examples are refused, because they need something that no example can have.
-const REFUSED: [(&str, &str); 55] = [
+const REFUSED: [(&str, &str); 56] = [
     ("startSocialLogin", "provider_not_allowed"),
     ("finishSocialLogin", "invalid_login_state"),
     ("exchangeSocialLogin", "invalid_login_code"),
@@ -62,6 +62,7 @@ const REFUSED: [(&str, &str); 55] = [
     ("importGlobalKey", "validation_failed"),
     ("getChange", "change_not_found"),
     ("changeGroupMembers", "user_not_found"),
+    ("setUserRoleExpiry", "validation_failed"),
     ("revertChange", "change_not_found"),
     ("resealSecrets", "master_keys_not_ready"),
     ("stepDown", "no_successor"),

@@ -245,6 +245,8 @@ async fn every_change_of_somebodys_account_is_recorded_without_its_content() {
         .sort_by_key(|(_, path)| ["{session_id}", "{key_id}", "{passkey_id}"].map(|id| !path.ends_with(id)));
     // A recovery link needs a second factor.
     routes.sort_by_key(|(_, path)| !path.ends_with("/recovery-link"));
+    // An expiry needs its role.
+    routes.sort_by_key(|(_, path)| path.ends_with("/expiry"));
     // The route that deletes the account comes last.
     routes.sort_by_key(|(method, path)| method == "DELETE" && path.ends_with("/users/{user_id}"));
     let (captured, guard) = capture();
@@ -263,6 +265,7 @@ async fn every_change_of_somebodys_account_is_recorded_without_its_content() {
             "POST" if path.ends_with("/import") => {
                 json!({"tenant_id": "acme", "users": [{"email": "fay@example.com", "given_name": "Secretname"}]})
             }
+            "PUT" if path.ends_with("/expiry") => json!({"permanent": true}),
             "PATCH" => json!({"given_name": "Secretname", "password": "a secret phrase"}),
             _ => Value::Null,
         };

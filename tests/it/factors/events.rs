@@ -152,6 +152,11 @@ async fn administer(world: &World, admin: &str) {
         ("DELETE", user("/mfa"), Value::Null),
         ("DELETE", user(&format!("/links/{}", world.ended_link(admin, &id).await)), Value::Null),
         ("POST", format!("/v1/admin/rbac/users/{id}/roles?tenant_id=acme"), add.clone()),
+        (
+            "PUT",
+            format!("/v1/admin/rbac/users/{id}/roles/editor/expiry?tenant_id=acme"),
+            json!({"permanent": true}),
+        ),
         ("POST", "/v1/admin/rbac/roles/editor/perms?tenant_id=acme".to_owned(), add),
         ("POST", "/v1/admin/consents/upsert".to_owned(), consent),
         ("POST", "/v1/admin/consents/revoke".to_owned(), pair),

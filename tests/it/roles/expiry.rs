@@ -32,6 +32,12 @@ async fn edit(world: &World, by: &str, id: &str, patch: Value) -> TestAnswer {
     world.ask("PATCH", &format!("/v1/admin/users/{id}?tenant_id=acme"), by, patch).await
 }
 
+async fn set_expiry(world: &World, by: &str, id: &str, role: &str, change: Value) -> TestAnswer {
+    world
+        .ask("PUT", &format!("/v1/admin/rbac/users/{id}/roles/{role}/expiry?tenant_id=acme"), by, change)
+        .await
+}
+
 #[tokio::test]
 async fn an_expired_membership_stops_counting_at_once_and_a_job_then_logs_its_user_out() {
     let mailing = Mailing::with(&LOOPBACK).await;
@@ -120,6 +126,39 @@ async fn an_expiry_shortens_no_lasting_membership_and_survives_a_rename_and_an_e
 }
 
 #[tokio::test]
+async fn an_addition_can_keep_an_expiry_and_one_request_changes_it() {
+    let world = World::new().await;
+    let (ann, root) = (with_staff(&world).await, world.root());
+    let (end, later) = (in_seconds(&world, 100), in_seconds(&world, 200));
+    let set = set_expiry(&world, &root, &ann, "staff", json!({"until": end})).await;
+    assert_eq!(set.json()["expires_at"], json!({"staff": end}));
+    for until in [None, Some(later)] {
+        change_members(&world, "staff", json!({"add": [ann], "until": until, "keep_expiry": true})).await;
+        let roles = json!({"add": ["staff"], "until": until, "keep_expiry": true});
+        assert_eq!(world.change_role(&root, &ann, roles).await.json()["expires_at"], json!({"staff": end}));
+    }
+    for (role, change, error) in [
+        ("staff", json!({}), "until: invalid"),
+        ("staff", json!({"until": later, "permanent": true}), "until: invalid"),
+        ("staff", json!({"until": in_seconds(&world, 0)}), "until: in_the_past"),
+        ("viewer", json!({"until": later}), "role: not_member"),
+    ] {
+        assert_eq!(set_expiry(&world, &root, &ann, role, change).await.errors(), [error]);
+    }
+
+    // The row still has the former name.
+    assert_eq!(on_group(&world, "POST", "staff/rename", json!({"name": "crew"})).await.status, 200);
+    set_expiry(&world, &root, &ann, "crew", json!({"permanent": true})).await;
+    assert_eq!(members(&world, "crew", "expires_at").await, json!([null]));
+
+    set_expiry(&world, &root, &ann, "crew", json!({"until": end})).await;
+    wait(&world, 100);
+    let revived = set_expiry(&world, &root, &ann, "crew", json!({"permanent": true})).await;
+    assert_eq!(revived.errors(), ["role: not_member"]);
+    world.end().await;
+}
+
+#[tokio::test]
 async fn a_source_takes_over_a_membership_with_an_expiry() {
     let world = World::new().await;
     put_group(&world, "staff", json!({})).await;
@@ -130,6 +169,9 @@ async fn a_source_takes_over_a_membership_with_an_expiry() {
     change_members(&world, "staff", change.clone()).await;
     source.create("Groups", json!({"displayName": "Staff", "members": [{"value": ada}]})).await;
     assert_eq!(on_group(&world, "POST", "staff/members", change).await.errors(), ["until: permanent"]);
+    let until = json!({"until": in_seconds(&world, 100)});
+    let refused = set_expiry(&world, &world.root(), &world.id_of(ADA).await, "staff", until).await;
+    assert_eq!(refused.errors(), ["role: from_source"]);
     wait(&world, 100);
     run_job(&world).await;
     assert_eq!(members(&world, "staff", "sources").await, json!([["scim:hr"]]));
@@ -172,6 +214,11 @@ async fn an_administrator_with_an_expiry_makes_no_rights_that_last_longer() {
     ] {
         assert_eq!(world.change_role(&token, user, change.clone()).await.status, status, "{change}");
     }
+    for user in [&ann, &ada] {
+        for change in [json!({"permanent": true}), json!({"until": later})] {
+            assert_eq!(set_expiry(&world, &token, user, ADMIN, change).await.status, 403);
+        }
+    }
     assert_eq!(edit(&world, &token, &permanent, json!({"email": "mine@example.com"})).await.status, 403);
     let (server, service_account) = (format!("{ACME}/clients/server"), json!({"admin_role": ADMIN}));
     assert_eq!(world.ask("PUT", &server, &token, json!({"name": "Server"})).await.status, 200);
@@ -201,6 +248,10 @@ async fn the_command_line_sets_and_shows_an_expiry() {
         ("admin groups add staff ann@example.com --until 2090-01-31", "until 2090-01-31T23:59:59"),
         ("admin groups members staff", "2090-01-31T23:59:59"),
         ("users roles ann@example.com --add editor --until 2091-01-31T12:00+01:00", "2091-01-31T11:00:00"),
+        ("users roles ann@example.com --add editor --keep-expiry", "2091-01-31T11:00:00"),
+        ("users expire ann@example.com --role staff --until 2092-01-31", "2092-01-31T23:59:59"),
+        ("admin groups add staff ann@example.com --keep-expiry", "users added: 1"),
+        ("admin groups members staff", "2092-01-31T23:59:59"),
         ("users expire ann@example.com --for 3000d", "expires"),
         ("users expire ann@example.com --never", "never"),
     ] {

@@ -108,6 +108,7 @@ const ALLOWED: &str = "
     ASR GET /v1/admin/rbac/roles
     ASR GET /v1/admin/rbac/users/{user_id}/roles
     AU POST /v1/admin/rbac/users/{user_id}/roles
+    AU PUT /v1/admin/rbac/users/{user_id}/roles/{role}/expiry
     AR GET /v1/admin/rbac/roles/{role}/perms
     A POST /v1/admin/rbac/roles/{role}/perms
     ASR GET /v1/admin/consents

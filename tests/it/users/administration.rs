@@ -234,7 +234,7 @@ async fn an_account_of_another_tenant_is_nobodys_on_every_route() {
         let path =
             spec.path.replace("{user_id}", &id).replace("{client_id}", "web").replace("{link_id}", &id);
         let path = path.replace("{session_id}", &id).replace("{passkey_id}", &id).replace("{key_id}", &id);
-        let path = path.replace("{organization}", "globex");
+        let path = path.replace("{organization}", "globex").replace("{role}", "editor");
         for (tenant, status, code) in [
             ("local", 404, "user_not_found"),
             ("ghost", 404, "tenant_not_found"),

@@ -13,7 +13,7 @@ use hellojohn_control::documents::{Patch, Tenant, source_name};
 use hellojohn_domain::roles::role::Role;
 use hellojohn_service::audit::Administrator;
 use hellojohn_service::control_plane::ControlPlaneService;
-use hellojohn_service::roles::{NameChanges, RoleService};
+use hellojohn_service::roles::{AdditionTerms, NameChanges, RoleService};
 use hellojohn_service::upkeep::{DeletedDocument, TokenCleanup};
 use hellojohn_service::{Code, WriteContext};
 use hellojohn_store::pg::roles::holders::RoleHolder;
@@ -129,8 +129,9 @@ async fn change_members(
     Extracted(by): Extracted<Administrator>,
     Segment(slug): Segment<Slug>,
     Segment(GroupName(name)): Segment<GroupName>,
-    JsonBody(GroupMemberChange { add, remove, by_email, until }): JsonBody<GroupMemberChange>,
+    JsonBody(GroupMemberChange { add, remove, by_email, until, keep_expiry }): JsonBody<GroupMemberChange>,
 ) -> ApiResult<StatusCode> {
-    roles.change_members(&by, &slug, &name, &NameChanges { add, remove }, by_email, until).await?;
+    let terms = AdditionTerms { by_email, until, keep_expiry };
+    roles.change_members(&by, &slug, &name, &NameChanges { add, remove }, terms).await?;
     Ok(StatusCode::NO_CONTENT)
 }

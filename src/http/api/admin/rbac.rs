@@ -4,12 +4,13 @@ use axum::Json;
 use axum::extract::State;
 use hellojohn_api::operations::rbac::{
     ChangeRolePermissions, ChangeUserRoles, CountedRole, GetRolePermissions, GetUserRoles, ListRoles,
-    PermissionChange, PermissionsAnswer, RoleChange, RoleListQuery, RolesAnswer,
+    PermissionChange, PermissionsAnswer, RoleChange, RoleExpiryChange, RoleListQuery, RolesAnswer,
+    SetUserRoleExpiry,
 };
 use hellojohn_domain::accounts::user::UserId;
 use hellojohn_domain::roles::role::Role;
 use hellojohn_service::audit::Administrator;
-use hellojohn_service::roles::{NameChanges, RoleService};
+use hellojohn_service::roles::{AdditionTerms, NameChanges, RoleService};
 
 use super::tenant_or_own::TenantOrOwn;
 use crate::server::extract::{Extracted, JsonBody, Page, PageOf, Query, Segment};
@@ -21,6 +22,7 @@ pub(super) fn surface() -> Surface<AppState> {
         .serve(ListRoles, list_roles)
         .serve(GetUserRoles, user_roles)
         .serve(ChangeUserRoles, change_roles)
+        .serve(SetUserRoleExpiry, set_expiry)
         .serve(GetRolePermissions, permissions)
         .serve(ChangeRolePermissions, change_permissions)
 }
@@ -52,9 +54,21 @@ async fn change_roles(
     TenantOrOwn(tenant): TenantOrOwn,
     Segment(id): Segment<UserId>,
     Extracted(by): Extracted<Administrator>,
-    JsonBody(RoleChange { add, remove, until, by_email }): JsonBody<RoleChange>,
+    JsonBody(RoleChange { add, remove, until, keep_expiry, by_email }): JsonBody<RoleChange>,
 ) -> ApiResult<Json<RolesAnswer>> {
-    Ok(Json(roles.change_roles(&by, &tenant, id, &NameChanges { add, remove }, by_email, until).await?))
+    let terms = AdditionTerms { by_email, until, keep_expiry };
+    Ok(Json(roles.change_roles(&by, &tenant, id, &NameChanges { add, remove }, terms).await?))
+}
+
+async fn set_expiry(
+    State(roles): State<RoleService>,
+    TenantOrOwn(tenant): TenantOrOwn,
+    Segment(id): Segment<UserId>,
+    Segment(role): Segment<Role>,
+    Extracted(by): Extracted<Administrator>,
+    JsonBody(change): JsonBody<RoleExpiryChange>,
+) -> ApiResult<Json<RolesAnswer>> {
+    Ok(Json(roles.set_role_expiry(&by, &tenant, id, &role, change).await?))
 }
 
 async fn permissions(

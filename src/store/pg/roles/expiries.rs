@@ -1,4 +1,4 @@
-//! The expiry of accounts, and the roles and accounts that have expired.
+//! The expiry of accounts and roles, and those that have expired.
 
 use hellojohn_control::Timestamp;
 use hellojohn_domain::accounts::user::{User, UserId};
@@ -14,6 +14,8 @@ use crate::pg::rows::{read_row, to_db};
 use crate::pg::statement::statement;
 
 const SET: &str = "UPDATE users SET valid_until = $3 WHERE tenant = $1 AND id = $2";
+const SET_OF_ROLE: &str =
+    "UPDATE user_roles SET expires_at = $4 WHERE tenant = $1 AND user_id = $2 AND role = $3";
 
 const TENANTS: &str = "SELECT tenant FROM user_roles WHERE expires_at <= $1 \
     UNION SELECT tenant FROM users WHERE valid_until <= $1 AND status <> 'disabled'";
@@ -51,6 +53,19 @@ impl Users<'_> {
 }
 
 impl Roles<'_> {
+    /// Sets or removes the expiry of the stored role that has this present name. The account's row must be locked.
+    pub async fn set_expiry(
+        &mut self,
+        user: UserId,
+        role: &str,
+        end: Option<Timestamp>,
+    ) -> Result<(), StoreError> {
+        Box::pin(self.move_roles_of(user)).await?;
+        statement!(self.0, "roles.set_expiry", query(SET_OF_ROLE), [user.0, role, end.map(to_db)], execute)?;
+        self.0.audit().note_changes(user.to_string(), AuditChanges::of_fields([role.to_owned()]))?;
+        self.note_change([])
+    }
+
     /// Removes the expired roles of these locked accounts. Returns those that had one.
     pub async fn remove_expired(&mut self, users: &[User], now: Timestamp) -> Result<Vec<Uuid>, StoreError> {
         let ids: Vec<Uuid> = users.iter().map(|user| user.id.0).collect();

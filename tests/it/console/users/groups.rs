@@ -22,6 +22,11 @@ async fn the_console_gives_access_with_an_expiry() {
     root.fill_in(GROUP, &typed("soon")).await.says(422, "write a day such as friday");
     // The clock of the tests begins on that Friday.
     root.fill_in(GROUP, &typed("Friday")).await.says(200, "2027-01-15 23:59:59 UTC");
+    // No other form that adds the user makes the membership permanent.
+    root.fill_in(GROUP, &typed("")).await;
+    root.fill_in(&ann, &[("add", "staff")]).await;
+    root.fill_in(USERS, &[("add_to", "staff"), ("user", &ann[USERS.len() + 1..])]).await;
+    assert_eq!(world.count("SELECT count(expires_at) FROM user_roles WHERE role = 'staff'").await, 1);
     let refused = root.fill_in(&ann, &[("add", "editor"), ("until", "soon")]).await;
     for kept in [r#"name="add" value="editor""#, r#"name="until" value="soon""#] {
         refused.says(422, kept);
