@@ -111,6 +111,8 @@ codes! {
     NoRevert = "no_revert", 2015, 409, 400 "invalid_request", "The change cannot be reverted";
     /// The tenant has no group of this name.
     GroupNotFound = "group_not_found", 2016, 404, 400 "invalid_request", "The group does not exist";
+    /// The tenant has no action on many users with this id, or it ended more than 90 days ago.
+    BulkActionNotFound = "bulk_action_not_found", 2883, 404, 400 "invalid_request", "The action does not exist";
     /// The tenant has no provider, directory, SCIM source or setup link of this kind and name.
     SourceNotFound = "source_not_found", 2230, 404, 400 "invalid_request", "The source does not exist";
     /// The tenant's `settings.webhooks` has no entry with this name.

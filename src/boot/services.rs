@@ -77,7 +77,7 @@ use hellojohn_service::sources::providers::SocialLogins;
 use hellojohn_service::sources::scim::{ScimParts, ScimService};
 use hellojohn_service::tokens::authenticator::Authenticator;
 use hellojohn_service::tokens::{TokenIssuer, TokenLifetimes};
-use hellojohn_service::upkeep::{BULK_PATIENCE, UpkeepParts, UpkeepService};
+use hellojohn_service::upkeep::{BULK_PATIENCE, BulkUserServices, UpkeepParts, UpkeepService};
 use hellojohn_service::user_store::UserStores;
 use hellojohn_service::users::{UserService, UserServiceParts};
 use hellojohn_store::Pools;
@@ -209,6 +209,7 @@ impl Services {
             event_retention: config.audit.event_retention(),
             retry_after,
             bulk_patience: BULK_PATIENCE,
+            user_services: None,
         });
         let key_service = KeyService::new(KeyServiceParts {
             plane: plane.clone(),
@@ -225,28 +226,6 @@ impl Services {
             writer: writer.clone(),
             stores: stores.clone(),
         });
-        let control_plane = ControlPlaneService::new(ControlPlaneParts {
-            plane: plane.clone(),
-            writer: writer.clone(),
-            keys: key_service.clone(),
-            upkeep: upkeep.clone(),
-            sealing: sealing.clone(),
-            stores: stores.clone(),
-            access: access.clone(),
-            hashes: Arc::clone(&hashes),
-            client_defaults: config.oauth.client_defaults,
-            admin_tenants: Arc::clone(&admin_tenants),
-            public_url: config.server.public_url.clone(),
-        });
-        let databases = DatabaseService::new(DatabaseServiceParts {
-            plane: plane.clone(),
-            writer,
-            control_plane: control_plane.clone(),
-            sealing: sealing.clone(),
-            stores: stores.clone(),
-            admin_tenants: Arc::clone(&admin_tenants),
-            event_retention: config.audit.event_retention(),
-        });
         let authenticator = Authenticator::new(
             plane.clone(),
             stores.clone(),
@@ -254,8 +233,12 @@ impl Services {
             access.clone(),
             Arc::clone(&keys),
         );
-        let tokens =
-            Arc::new(TokenIssuer::new(Arc::clone(&keys), Arc::clone(&rng), lifetimes, admin_tenants));
+        let tokens = Arc::new(TokenIssuer::new(
+            Arc::clone(&keys),
+            Arc::clone(&rng),
+            lifetimes,
+            Arc::clone(&admin_tenants),
+        ));
         let settings = Arc::new(AccountSettings::new(&config, blacklist));
         let codes = SentCodes {
             hasher: hasher.clone(),
@@ -442,7 +425,7 @@ impl Services {
             rng: Arc::clone(&rng),
         });
         let users = UserService::new(UserServiceParts {
-            accounts,
+            accounts: accounts.clone(),
             login: login_service.clone(),
             registration: registration.clone(),
             factors,
@@ -459,6 +442,39 @@ impl Services {
             settings,
             clock: Arc::clone(&clock),
             rng: Arc::clone(&rng),
+        });
+        let user_services = BulkUserServices {
+            accounts,
+            mails: mails.clone(),
+            organizations: organizations.clone(),
+            roles: roles.clone(),
+            users: users.clone(),
+        };
+        let upkeep = UpkeepService::new(UpkeepParts {
+            user_services: Some(user_services),
+            ..UpkeepParts::clone(&upkeep)
+        });
+        let control_plane = ControlPlaneService::new(ControlPlaneParts {
+            plane: plane.clone(),
+            writer: writer.clone(),
+            keys: key_service.clone(),
+            upkeep: upkeep.clone(),
+            sealing: sealing.clone(),
+            stores: stores.clone(),
+            access: access.clone(),
+            hashes: Arc::clone(&hashes),
+            client_defaults: config.oauth.client_defaults,
+            admin_tenants: Arc::clone(&admin_tenants),
+            public_url: config.server.public_url.clone(),
+        });
+        let databases = DatabaseService::new(DatabaseServiceParts {
+            plane: plane.clone(),
+            writer,
+            control_plane: control_plane.clone(),
+            sealing: sealing.clone(),
+            stores: stores.clone(),
+            admin_tenants: Arc::clone(&admin_tenants),
+            event_retention: config.audit.event_retention(),
         });
         let oauth = OAuthService::new(OAuthParts {
             client_metadata: ClientMetadataCache::new(outbound.clone(), Arc::clone(&clock)),

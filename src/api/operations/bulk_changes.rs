@@ -3,11 +3,13 @@
 use hellojohn_control::Timestamp;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use uuid::Uuid;
 
 use crate::Auth;
 use crate::operation::operations;
 use crate::parameter::SLUG;
 use crate::response::body;
+use crate::schema::IdSchema;
 
 operations! {
     /// List the running and recent bulk changes of a tenant
@@ -34,6 +36,10 @@ pub struct BulkChange {
     pub kind: String,
     /// The organization, client, login method, group or source. Null for the whole tenant.
     pub subject: Option<String>,
+    /// The id of an action on many users.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "Option<IdSchema>")]
+    pub action_id: Option<Uuid>,
     pub is_running: bool,
     /// The rows that it has gone through.
     pub done: u64,

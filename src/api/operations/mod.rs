@@ -14,6 +14,7 @@ pub mod access_lists;
 pub mod accounts;
 pub mod api_keys;
 pub mod audit;
+pub mod bulk_actions;
 pub mod bulk_changes;
 pub mod changes;
 pub mod clients;
@@ -58,6 +59,7 @@ const AREAS: &[&[&OperationSpec]] = &[
     accounts::OPERATIONS,
     api_keys::OPERATIONS,
     audit::OPERATIONS,
+    bulk_actions::OPERATIONS,
     bulk_changes::OPERATIONS,
     changes::OPERATIONS,
     clients::OPERATIONS,

@@ -1,6 +1,7 @@
 //! `hellojohn users …`: the commands about users.
 
 mod access;
+mod bulk;
 mod data;
 mod demand_password;
 mod devices;
@@ -20,6 +21,7 @@ pub mod sender;
 mod terms;
 
 use access::CheckUserAccess;
+use bulk::{BulkStatusArgs, BulkUsersArgs};
 use clap::Subcommand;
 use data::UserDataArgs;
 use demand_password::DemandPasswordArgs;
@@ -49,6 +51,8 @@ pub enum UsersCommand {
     Roles(UserRolesArgs),
     Expire(ExpireUserArgs),
     Origin(UserOriginArgs),
+    Bulk(Box<BulkUsersArgs>),
+    BulkStatus(BulkStatusArgs),
     Applications(AllowedApplicationsArgs),
     /// List the sessions of a user, or end one
     #[command(after_long_help = "Examples:
@@ -83,6 +87,8 @@ impl UsersCommand {
                 UsersCommand::Roles(roles) => roles.run(context).await,
                 UsersCommand::Expire(expire) => expire.run(context).await,
                 UsersCommand::Origin(origin) => origin.run(context).await,
+                UsersCommand::Bulk(bulk) => bulk.run(context).await,
+                UsersCommand::BulkStatus(status) => status.run(context).await,
                 UsersCommand::Applications(list) => list.run(context).await.map(|()| ExitKind::Ok),
                 UsersCommand::Sessions(args) => args.run_sessions(context).await,
                 UsersCommand::Passkeys(args) => args.run_passkeys(context).await,

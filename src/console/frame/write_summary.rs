@@ -4,6 +4,7 @@
 //! an organization in its path needs a branch in [`VisitParts::describe_write`].
 
 use hellojohn_api::json::from_value;
+use hellojohn_api::operations::bulk_actions::StartBulkAction;
 use hellojohn_api::operations::clients::PutClient;
 use hellojohn_api::operations::groups::{ChangeGroupMembers, GroupMemberChange, PutGroup};
 use hellojohn_api::operations::organization_invitations::{
@@ -124,6 +125,8 @@ impl VisitParts {
                     }
                 }
             }
+        } else if call.is_of(StartBulkAction::SPEC) {
+            self.describe_bulk_action(&mut summary, &call.body);
         } else if call.is_of(InviteToOrganization::SPEC) {
             let email = call.body["email"].as_str().unwrap_or_default();
             summary.add_sentence(self.word_effect("console_effect_invited", email, ""), None);
@@ -187,6 +190,19 @@ impl VisitParts {
             }
         } else {
             summary.add_name(user);
+        }
+    }
+
+    /// Names the action and no user, because only its result tells whom it skips.
+    fn describe_bulk_action(&self, summary: &mut WriteSummary, body: &Value) {
+        if body["dry_run"] == true {
+            return;
+        }
+        let label = format!("console_bulk_kind_users_{}", body["action"].as_str().unwrap_or_default());
+        let subject = body["group"].as_str().or(body["organization"].as_str()).unwrap_or_default();
+        summary.add_name(fill(self.requester.language, &label, &[("name", subject)]));
+        if let Ok(until) = from_value::<Timestamp>(&body["until"]) {
+            summary.add_sentence(self.word_effect("console_effect_bulk_expiry", "", ""), Some(until));
         }
     }
 

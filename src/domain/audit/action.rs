@@ -139,6 +139,8 @@ stable_names! {
         ChangeRoleExpiry = "user.role_expiry",
         /// The permissions of a role changed.
         ChangePermissions = "role.permissions",
+        /// An action on many users was started. The target is its id.
+        StartBulkAction = "user.bulk",
         /// A batch of accounts was imported.
         ImportUsers = "user.import",
         /// An import was tried out without keeping anything.

@@ -16,11 +16,17 @@ use crate::{AdminRights, Code, Error, Result};
 /// `user_not_found`; `forbidden` if the account has rights that the administrator lacks, or keeps them for longer.
 pub(crate) async fn lock_user(work: &mut UnitOfWork, by: &Administrator, id: UserId) -> Result<User> {
     let user = work.users().find_for_update(id).await?.ok_or_else(|| user_not_found(work, id))?;
-    Box::pin(check_rights_over(work, by, &user)).await?;
-    if by.rights_expire_at.is_some() {
-        Box::pin(check_does_not_outlast(work, by, &user)).await?;
-    }
+    check_may_change(work, by, &user).await?;
     Ok(user)
+}
+
+/// The checks of [`lock_user`]. Without its lock they are only a prediction.
+pub(crate) async fn check_may_change(work: &mut UnitOfWork, by: &Administrator, user: &User) -> Result<()> {
+    Box::pin(check_rights_over(work, by, user)).await?;
+    if by.rights_expire_at.is_some() {
+        Box::pin(check_does_not_outlast(work, by, user)).await?;
+    }
+    Ok(())
 }
 
 /// Checks an invitation that `by` sends to an email address. It needs no lock, because only its recipient can accept it.

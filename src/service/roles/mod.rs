@@ -26,6 +26,7 @@ pub use self::membership_requests::RequestableGroup;
 pub use self::name_changes::NameChanges;
 pub(crate) use self::permissions::{check_permissions, write_permissions};
 pub use self::role_expiry::AdditionTerms;
+pub(crate) use self::role_expiry::chosen_expiry;
 pub(crate) use self::user_roles::{MAX_ROLES, check_known_to_all};
 use crate::Result;
 use crate::access::AccessPolicy;

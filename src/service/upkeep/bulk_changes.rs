@@ -24,9 +24,9 @@ use crate::request::bulk_work::BulkWork;
 use crate::{Code, Error, Result};
 
 /// How long a request works on many small changes. It must answer within half a minute.
-const LONGEST: Duration = Duration::from_secs(20);
+pub(super) const LONGEST: Duration = Duration::from_secs(20);
 /// A portion that takes longer is followed by a smaller one.
-const SLOW_PORTION: Duration = Duration::from_secs(1);
+pub(super) const SLOW_PORTION: Duration = Duration::from_secs(1);
 
 /// The database that has a tenant's bulk changes. The tenant may be deleted.
 #[derive(Debug)]
@@ -52,10 +52,12 @@ pub(super) fn tasks_of(orders: &[BulkOrder]) -> Vec<BulkTask> {
     orders.iter().map(|order| order.task.clone()).collect()
 }
 
-/// Logs only a change that goes on after the rows of a full portion.
-fn log_start_or_end(change: &StoredBulkChange, done_before: i64) {
+/// Counts the rows of a portion. Logs only a change that goes on after the rows of a full portion.
+pub(super) fn report_portion(change: &StoredBulkChange, done_before: i64) {
     let (tenant, rows) = (&change.tenant, change.done);
     let (kind, subject) = (change.task.kind(), change.task.name());
+    metrics::counter!("hellojohn_bulk_change_rows_total", "kind" => kind)
+        .increment((rows - done_before).unsigned_abs());
     let was_large = done_before >= FULL_PORTION;
     if change.is_running && !was_large && rows >= FULL_PORTION {
         tracing::info!(%tenant, kind, subject, rows, "bulk change started");
@@ -173,6 +175,9 @@ impl UpkeepService {
         task: &BulkTask,
         waits: bool,
     ) -> Result<Option<StoredBulkChange>> {
+        if matches!(task, BulkTask::ChangeUsers { .. }) {
+            return self.work_user_portion(place, task).await;
+        }
         let mut work = self.begin_bulk(place, task.only_revokes()).await?;
         let Some(before) = work.bulk_changes().lock(task, waits).await? else { return Ok(None) };
         let (began, mut change) = (Instant::now(), before.clone());
@@ -183,9 +188,7 @@ impl UpkeepService {
         change.portion = size.clamp(1, FULL_PORTION);
         work.bulk_changes().advance(&change).await?;
         Box::pin(work.commit()).await?;
-        metrics::counter!("hellojohn_bulk_change_rows_total", "kind" => task.kind())
-            .increment((change.done - before.done).unsigned_abs());
-        log_start_or_end(&change, before.done);
+        report_portion(&change, before.done);
         if !change.is_running {
             log_revocation(&change);
         } else if change.total.is_none() && before.after.is_nil() && !change.after.is_nil() {

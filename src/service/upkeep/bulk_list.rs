@@ -5,6 +5,7 @@ use std::sync::Arc;
 use hellojohn_api::operations::bulk_changes::{BulkChange, BulkChanges};
 use hellojohn_control::Slug;
 use hellojohn_store::pg::upkeep::bulk_changes::StoredBulkChange;
+use hellojohn_store::pg::upkeep::bulk_tasks::BulkTask;
 
 use super::UpkeepService;
 use crate::{AdminRights, Result};
@@ -27,6 +28,7 @@ fn shown_change(change: &StoredBulkChange) -> BulkChange {
     BulkChange {
         kind: change.task.kind().to_owned(),
         subject: change.task.name().map(str::to_owned),
+        action_id: if let BulkTask::ChangeUsers { id, .. } = &change.task { Some(*id) } else { None },
         is_running: change.is_running,
         done: change.done.unsigned_abs(),
         total: total.map(|total| total.max(change.done).unsigned_abs()),

@@ -103,6 +103,8 @@ pub(super) fn stages_left(task: &BulkTask, finished: u32) -> Vec<BulkStage<'_>> 
         }
         BulkTask::CheckLoginMethod { name } => all_sessions(SessionScope::BegunAt(name)),
         BulkTask::EmptyGroup { name } => vec![BulkStage::GroupMembers(name)],
+        // `bulk_portions` works it.
+        BulkTask::ChangeUsers { .. } => Vec::new(),
         BulkTask::RemoveSource { source, organization } => {
             let mut stages = vec![BulkStage::MappedRoles(source, None)];
             stages.extend(organization.map(|id| BulkStage::MappedRoles(source, Some(id))));

@@ -5,19 +5,26 @@
 //! works a portion, `bulk_stages` says what each kind does, and `bulk_job` continues what requests have left. Jobs of the leader
 //! start the changes that a write has missed.
 //!
+//! An administrator's action on many users is a bulk change too. `bulk_actions` starts it, `bulk_portions` works it with the rights
+//! from `bulk_starter`, and `bulk_steps` changes each user.
+//!
 //! Other jobs delete expired rows (`sweep`), and copy the records of control-plane writes to the global database (`audit_copy`).
 //!
 //! `health::clock_watch` says by which clock rows are deleted. `users::expiry` removes the roles and accounts that have
 //! expired.
 //!
-//! May use `user_store`, `access`, `organizations` and `events`. Must never change a document of the control plane.
+//! May use `user_store`, `access`, `organizations`, `roles`, `users` and `events`. Must never change a document of the control plane.
 
 mod access_cleanup;
 mod audit_copy;
+mod bulk_actions;
 mod bulk_changes;
 mod bulk_job;
 mod bulk_list;
+mod bulk_portions;
 mod bulk_stages;
+mod bulk_starter;
+mod bulk_steps;
 mod closed_sessions;
 mod deciding_fields;
 mod finished_writes;
@@ -38,6 +45,7 @@ use hellojohn_store::Database;
 
 use self::access_cleanup::CleanedTenants;
 pub use self::audit_copy::AuditCopy;
+pub use self::bulk_steps::BulkUserServices;
 pub(crate) use self::closed_sessions::touches_login_methods;
 pub use self::token_revocation::{DeletedDocument, TokenCleanup};
 use crate::access::AccessPolicy;
@@ -71,6 +79,8 @@ pub struct UpkeepParts {
     pub retry_after: Duration,
     /// How long a request works on the bulk changes that it has started. One that needs their end works three times as long.
     pub bulk_patience: Duration,
+    /// For actions on many users. `None` in the service that organizations use, because these services are built from it.
+    pub user_services: Option<BulkUserServices>,
 }
 
 /// Sweeps and cleans up the user databases. Cheap to clone.

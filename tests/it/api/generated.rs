@@ -12,7 +12,7 @@ use crate::openapi::requests::{RequestParameters, TENANT};
 use crate::world::{TestAnswer, World, text_of};
 
 /// Operations whose examples are refused, because they need something that no example can have.
-const REFUSED: [(&str, &str); 56] = [
+const REFUSED: [(&str, &str); 57] = [
     ("startSocialLogin", "provider_not_allowed"),
     ("finishSocialLogin", "invalid_login_state"),
     ("exchangeSocialLogin", "invalid_login_code"),
@@ -37,6 +37,7 @@ const REFUSED: [(&str, &str); 56] = [
     ("createMyOrganizationKey", "organization_not_found"),
     ("revokeMyOrganizationKey", "organization_not_found"),
     ("endMySession", "session_not_found"),
+    ("getBulkAction", "bulk_action_not_found"),
     ("inviteUser", "validation_failed"),
     ("inviteToOrganization", "validation_failed"),
     ("withdrawOrganizationInvitation", "invitation_not_found"),

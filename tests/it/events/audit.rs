@@ -262,6 +262,7 @@ async fn every_change_of_somebodys_account_is_recorded_without_its_content() {
             "POST" if path.ends_with("/users") => {
                 json!({"tenant_id": "acme", "email": "eve@example.com", "password": "a secret phrase"})
             }
+            "POST" if path.ends_with("/bulk") => json!({"action": "disable", "ids": []}),
             "POST" if path.ends_with("/import") => {
                 json!({"tenant_id": "acme", "users": [{"email": "fay@example.com", "given_name": "Secretname"}]})
             }
@@ -287,7 +288,8 @@ async fn every_change_of_somebodys_account_is_recorded_without_its_content() {
     for event in events {
         assert_eq!((&event["outcome"], &event["tenant"]), (&"ok".into(), &"acme".into()), "{event}");
         let object = event["object"].as_str().unwrap();
-        let made = ["user.create", "user.import"].iter().any(|action| event["action"] == *action);
+        let made =
+            ["user.create", "user.import", "user.bulk"].iter().any(|action| event["action"] == *action);
         assert!(object.starts_with(&id) || made || object == "editor", "{event}");
     }
     let actions: std::collections::BTreeSet<&str> =

@@ -48,6 +48,8 @@ fn list_changes() -> Vec<AdminChange> {
     let provider =
         json!({"kind": "oidc", "issuer": "https://op.example", "clientId": "id", "clientSecret": "secret"});
     let plan = json!({"tenants": {"acme": {"clients": {"web": allow(&["half"])}}}});
+    // One user in fifty is enough, because each takes a transaction.
+    let action = json!({"action": "set_origin", "origin": "organization", "filter": {"group": "team1"}});
     vec![
         ("predict a change", AS_IT_IS, "POST /plan", plan),
         ("edit a text", AS_IT_IS, TENANT, json!({"name": "Acme Inc."})),
@@ -62,6 +64,7 @@ fn list_changes() -> Vec<AdminChange> {
         ("revoke the tokens of a client", REVIVED, "POST /tenants/acme/clients/web/revoke", Value::Null),
         ("disable a client", REVIVED, WEB, json!({"enabled": false})),
         ("enable a client", AS_IT_IS, WEB, json!({"enabled": true})),
+        ("change many users", AS_IT_IS, "POST /users/bulk?tenant_id=acme", action),
         ("suspend the tenant", REVIVED, TENANT, json!({"status": "suspended"})),
         ("resume the tenant", AS_IT_IS, TENANT, json!({"status": "active"})),
         ("disable the large organization", GATHERED, LARGE, json!({"status": "disabled"})),

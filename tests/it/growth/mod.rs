@@ -23,6 +23,7 @@ const MAY_GROW: &[(&str, &[&str])] = &[
             "delete the large group",
             "revoke the tokens of a client",
             "disable a client",
+            "change many users",
             "suspend the tenant",
             "disable the large organization",
             "delete the large organization",

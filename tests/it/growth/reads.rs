@@ -88,6 +88,10 @@ const NOT_VISITED: &[(&str, &[&str])] = &[
         ],
     ),
     ("it is a form for the settings of one source", &["/t/{slug}/setup"]),
+    (
+        "it belongs to one action, and names a fixed number of its users",
+        &["/v1/admin/users/bulk/{action_id}"],
+    ),
     ("it is a WebSocket", &["/v1/me/events"]),
     (
         "it has the handler of a route that is visited",

@@ -70,6 +70,7 @@ const ALLOWED: &str = "
     A POST /v1/admin/changes/{change_id}/revert
     ASR GET /v1/admin/users
     AU POST /v1/admin/users
+    AU POST /v1/admin/users/bulk
     AU POST /v1/admin/users/import
     AU GET /v1/admin/users/export
     ASR GET /v1/admin/users/{user_id}
@@ -162,6 +163,7 @@ async fn request(world: &World, route: &RouteSpec, token: &str, tenant: &str, us
         ("{organization}", "globex"),
         ("{kind}", "scimSources"),
         ("{invitation_id}", NOBODY),
+        ("{action_id}", NOBODY),
         ("{link_id}", NOBODY),
         ("{session_id}", NOBODY),
         ("{key_id}", NOBODY),
@@ -178,6 +180,7 @@ async fn request(world: &World, route: &RouteSpec, token: &str, tenant: &str, us
             json!({"name": "Script", "client_id": "web", "api": "orders", "scopes": [], "expires_in_days": 1})
         }
         "/v1/admin/organizations" => json!({"name": "Globex"}),
+        "/v1/admin/users/bulk" => json!({"action": "disable", "ids": [user]}),
         "/v1/admin/users/import" => json!({"tenant_id": tenant, "users": [{"email": "old@example.com"}]}),
         "/v1/admin/consents/upsert" => {
             json!({"tenant_id": tenant, "user_id": user, "client_id": "web", "scopes": ["openid"]})

@@ -99,6 +99,21 @@ async fn a_request_finishes_its_bulk_change_until_every_node_is_upgraded() {
 }
 
 #[tokio::test]
+async fn a_small_action_on_many_users_is_complete_before_every_node_is_upgraded() {
+    let (mailing, _) = left_behind().await;
+    let world = &mailing.world;
+    let request = json!({"action": "disable", "filter": {}});
+    let action =
+        world.ask("POST", "/v1/admin/users/bulk?tenant_id=acme", &world.root(), request).await.json();
+    assert!(action["is_running"] == false && action["changed"] != 0, "{action}");
+    assert_eq!(
+        world.count("SELECT count(*) FROM users WHERE tenant = 'acme' AND status <> 'disabled'").await,
+        0
+    );
+    mailing.end().await;
+}
+
+#[tokio::test]
 async fn a_dsn_that_trusts_its_own_ca_alone_waits_for_the_upgrade_of_every_node() {
     let (mailing, _) = left_behind().await;
     let world = &mailing.world;

@@ -4,6 +4,7 @@
 
 mod administration;
 mod attributes;
+mod bulk_actions;
 mod consents;
 mod filters;
 pub(crate) mod import;

@@ -74,27 +74,36 @@ impl FromRow<'_, PgRow> for StoredBulkChange {
 }
 
 // No pause lasts an hour. A later time was stored before the database's clock was set back.
-macro_rules! select {
+macro_rules! select_changes {
     ($rest:literal) => {
+        select_changes!("", $rest)
+    };
+    ($more_columns:literal, $rest:literal) => {
         concat!(
             "SELECT tenant, task, rules, is_awaited, stage, after_id, portion, done, total, started_at, progressed_at, \
              due_at IS NOT NULL AS is_running, \
-             (due_at <= clock_timestamp() OR due_at > clock_timestamp() + interval '1 hour') IS TRUE AS is_due \
-             FROM bulk_changes WHERE ",
+             (due_at <= clock_timestamp() OR due_at > clock_timestamp() + interval '1 hour') IS TRUE AS is_due",
+            $more_columns,
+            " FROM bulk_changes WHERE ",
             $rest
         )
     };
 }
-const FIND: &str = select!("tenant = $1 AND kind = $2 AND subject = $3");
-const LOCK: &str = select!("tenant = $1 AND kind = $2 AND subject = $3 AND due_at IS NOT NULL FOR UPDATE");
-const TRY_LOCK: &str =
-    select!("tenant = $1 AND kind = $2 AND subject = $3 AND due_at IS NOT NULL FOR UPDATE SKIP LOCKED");
-const OF_SUBJECT: &str = select!("tenant = $1 AND subject = $2 AND due_at IS NOT NULL ORDER BY started_at");
-const LIST: &str = select!(
+pub(super) use select_changes;
+
+const FIND: &str = select_changes!("tenant = $1 AND kind = $2 AND subject = $3");
+const LOCK: &str =
+    select_changes!("tenant = $1 AND kind = $2 AND subject = $3 AND due_at IS NOT NULL FOR UPDATE");
+const TRY_LOCK: &str = select_changes!(
+    "tenant = $1 AND kind = $2 AND subject = $3 AND due_at IS NOT NULL FOR UPDATE SKIP LOCKED"
+);
+const OF_SUBJECT: &str =
+    select_changes!("tenant = $1 AND subject = $2 AND due_at IS NOT NULL ORDER BY started_at");
+const LIST: &str = select_changes!(
     "tenant = $1 AND (due_at IS NOT NULL OR (done > 0 AND progressed_at > $2)) \
      ORDER BY due_at IS NULL, started_at DESC, kind, subject LIMIT 100"
 );
-const RUNNING: &str = select!(
+const RUNNING: &str = select_changes!(
     "due_at IS NOT NULL ORDER BY row_number() OVER (PARTITION BY tenant ORDER BY due_at), due_at LIMIT 1000"
 );
 const RULES: &str = "SELECT subject, rules FROM bulk_changes WHERE tenant = $1 AND kind = $2";

@@ -1,6 +1,7 @@
 //! The kinds of bulk changes. A row of `bulk_changes` stores one as JSON, so released names and fields must stay.
 
 use hellojohn_control::{OrganizationId, Slug};
+use hellojohn_domain::users::bulk_action::BulkUserChange;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
@@ -36,6 +37,8 @@ pub enum BulkTask {
     EmptyGroup { name: String },
     /// Takes away the roles that a removed source has mapped. `source` is its kind and id.
     RemoveSource { source: String, organization: Option<OrganizationId> },
+    /// An administrator's action on many users. Each has its own id, so several can run at once.
+    ChangeUsers { id: Uuid, change: BulkUserChange },
 }
 
 impl BulkTask {
@@ -55,6 +58,7 @@ impl BulkTask {
             Self::CheckTenant => "check_tenant",
             Self::EmptyGroup { .. } => "empty_group",
             Self::RemoveSource { .. } => "remove_source",
+            Self::ChangeUsers { change, .. } => change.kind(),
         }
     }
 
@@ -68,7 +72,8 @@ impl BulkTask {
             | Self::RevokeClient { id, .. }
             | Self::EndUserRights { id, .. }
             | Self::EndPasswordGrants { id, .. }
-            | Self::CheckClient { id, .. } => id.to_string(),
+            | Self::CheckClient { id, .. }
+            | Self::ChangeUsers { id, .. } => id.to_string(),
             Self::RemoveSource { source, organization: Some(id) } => format!("{source} {id}"),
             _ => self.name().unwrap_or_default().to_owned(),
         }
@@ -88,6 +93,7 @@ impl BulkTask {
             | Self::CheckLoginMethod { name }
             | Self::EmptyGroup { name }
             | Self::RemoveSource { source: name, .. } => Some(name.as_str()),
+            Self::ChangeUsers { change, .. } => change.subject(),
             Self::CloseTenant | Self::CheckTenant => None,
         }
     }

@@ -2,6 +2,7 @@
 //!
 //! `DeletionClock` in `src/service/health/` gives the time by which rows count as expired.
 
+pub mod bulk_actions;
 pub mod bulk_changes;
 pub mod bulk_tasks;
 pub(super) mod due_work;

@@ -3,8 +3,8 @@
 use axum::Json;
 use axum::extract::{RawQuery, State};
 use hellojohn_api::operations::users::{UserFilter, UserSearchPage};
-use hellojohn_control::Timestamp;
 use hellojohn_control::documents::SourceKind;
+use hellojohn_control::{Slug, Timestamp};
 use hellojohn_domain::accounts::email::Email;
 use hellojohn_domain::roles::role::Role;
 use hellojohn_service::Error;
@@ -38,11 +38,7 @@ pub(super) async fn list(
     let has_summaries = parse_filter("summary", filter.summary.clone(), str::parse::<bool>)?.unwrap_or(false);
     let has_total = parse_filter("total", filter.total.clone(), str::parse::<bool>)?.unwrap_or(false);
     let custom = read_custom_filters(raw_query.as_deref().unwrap_or_default())?;
-    let organization = filter.organization.clone();
-    let mut query = query(UserFilter { custom, ..filter })?;
-    query
-        .criteria
-        .extend(find_organization_filter(&organizations, &by, &tenant, organization.as_ref()).await?);
+    let query = read_user_query(&organizations, &by, &tenant, UserFilter { custom, ..filter }).await?;
     let users = Box::pin(service.search_users(&by, &tenant, &query, after.as_ref(), page.limit + 1)).await?;
     let found: Vec<_> = users.found.into_iter().map(|found| (found.place.to_string(), found.user)).collect();
     let PageOf { items, next_cursor } = page.answer_until(found, |(place, _)| place, users.stopped_at);
@@ -60,6 +56,19 @@ pub(super) async fn list(
         (true, _, _) => Box::pin(service.count_found_users(&by, &tenant, &query)).await?,
     };
     Ok(Json(UserSearchPage { items, next_cursor, total }))
+}
+
+/// Actions on many users select by it too, so every filter must be read here.
+pub(super) async fn read_user_query(
+    organizations: &OrganizationService,
+    by: &Administrator,
+    tenant: &Slug,
+    filter: UserFilter,
+) -> Result<UserQuery, Error> {
+    let organization = filter.organization.clone();
+    let mut query = query(filter)?;
+    query.criteria.extend(find_organization_filter(organizations, by, tenant, organization.as_ref()).await?);
+    Ok(query)
 }
 
 fn query(filter: UserFilter) -> Result<UserQuery, Error> {

@@ -2,6 +2,7 @@
 
 mod access;
 mod api_keys;
+mod bulk;
 mod export;
 mod help_desk;
 mod links;
@@ -62,6 +63,7 @@ pub(super) fn surface() -> Surface<AppState> {
         .serve(ListUserSessions, sessions::list)
         .serve(EndUserSessions, sessions::end_all)
         .serve(EndUserSession, sessions::end_one)
+        .merge(bulk::surface())
         .merge(help_desk::surface())
 }
 
