@@ -5,6 +5,15 @@
 -- docs/develop/tests.md says what it adds. The same arguments give the same rows. It uses only the columns of
 -- version 0.3.0, so that two releases can be compared on it.
 
+-- The fixture skips triggers, but a search needs these two. Version 0.3.0 lacks them.
+DO $$
+BEGIN
+    IF to_regproc('fill_search_of_user') IS NOT NULL THEN
+        ALTER TABLE users ENABLE ALWAYS TRIGGER fill_search;
+        ALTER TABLE organizations ENABLE ALWAYS TRIGGER fill_search;
+    END IF;
+END $$;
+
 CREATE FUNCTION pg_temp.aged_id(kind text, n bigint) RETURNS uuid IMMUTABLE LANGUAGE sql
 RETURN md5('aged ' || kind || ' ' || n)::uuid;
 
@@ -22,10 +31,14 @@ CREATE FUNCTION pg_temp.add_aged_users(
 ) RETURNS void LANGUAGE plpgsql AS $$
 DECLARE
     -- The keys are spelled out, because `lower` follows the database's locale.
-    given_names text[] := '{Ada,José,Søren,Анна,Νίκος,محمد,נועה,प्रिया,美咲,민준,สมชาย}';
-    given_keys text[] := '{ada,josé,søren,анна,νίκος,محمد,נועה,प्रिया,美咲,민준,สมชาย}';
-    family_names text[] := '{Lovelace,Müller,O''Brien,Nguyễn,Çelik,Иванова,Παππά,حداد,כהן,शर्मा,王,김,Dvořák}';
-    family_keys text[] := '{lovelace,müller,o''brien,nguyễn,çelik,иванова,παππά,حداد,כהן,शर्मा,王,김,dvořák}';
+    given_names text[] := '{Ada,José,Søren,Анна,Νίκος,محمد,נועה,प्रिया,美咲,민준,สมชาย,'
+        '太郎,Zoë,Łukasz,Jean-François,Siobhán,María de los Ángeles Guadalupe}';
+    given_keys text[] := '{ada,josé,søren,анна,νίκος,محمد,נועה,प्रिया,美咲,민준,สมชาย,'
+        '太郎,zoë,łukasz,jean-françois,siobhán,maría de los ángeles guadalupe}';
+    family_names text[] := '{Lovelace,Müller,O''Brien,Nguyễn,Çelik,Иванова,Παππά,حداد,כהן,शर्मा,王,김,Dvořák,山田,Álvarez,van der Berg,García Márquez,'
+        'Smith,Weiß,Işık,da Silva,Okonkwo,Wolfeschlegelsteinhausenbergerdorff-Featherstonehaugh}';
+    family_keys text[] := '{lovelace,müller,o''brien,nguyễn,çelik,иванова,παππά,حداد,כהן,शर्मा,王,김,dvořák,山田,álvarez,van der berg,garcía márquez,'
+        'smith,weiß,işık,da silva,okonkwo,wolfeschlegelsteinhausenbergerdorff-featherstonehaugh}';
     agent text := 'Mozilla/5.0 (X11; Linux x86_64; rv:128.0) Gecko/20100101 Firefox/128.0';
 BEGIN
     CREATE TEMPORARY TABLE aged AS
@@ -39,8 +52,8 @@ BEGIN
 
     INSERT INTO users (tenant, id, email, email_key, password_hash, given_name, given_key, family_name, family_key, locale,
         custom, status, email_verified, created_at, updated_at, last_login_at)
-    SELECT slug, id, email, email, hash, given_names[n % 11 + 1], given_keys[n % 11 + 1], family_names[n % 13 + 1],
-        family_keys[n % 13 + 1], ('{en,de,es,fr,ja}'::text[])[n % 5 + 1],
+    SELECT slug, id, email, email, hash, given_names[n % 17 + 1], given_keys[n % 17 + 1], family_names[n % 23 + 1],
+        family_keys[n % 23 + 1], ('{en,de,es,fr,ja}'::text[])[n % 5 + 1],
         jsonb_build_object('employee', 'E' || n, 'floor', n % 12,
             'department', ('{Finance,Sales,Research,Support}'::text[])[pg_temp.aged_pick('department', n, 4) + 1]),
         CASE WHEN is_active THEN 'active' ELSE 'disabled' END, n % 20 <> 18, joined, joined, seen

@@ -1,0 +1,1 @@
+CREATE INDEX CONCURRENTLY users_by_name ON users (tenant, name_order, id);
