@@ -26,7 +26,7 @@ pub struct CountedPage<T> {
     pub items: Vec<T>,
     /// `null` on the last page.
     pub next_cursor: Option<String>,
-    /// The items of all pages. The first page always has it.
+    /// The items of all pages. A list with the parameter `total` has it on request, and any other on its first page.
     pub total: Option<u64>,
 }
 

@@ -119,6 +119,12 @@ pub struct ListOrganizationsArgs {
     /// Part of the slug or the name
     #[arg(long, value_name = "TEXT", conflicts_with = "user")]
     search: Option<String>,
+    /// Beginnings of words of the slug or the name, without regard to accents
+    #[arg(long, value_name = "WORDS", conflicts_with = "user")]
+    words: Option<String>,
+    /// Order of the list. The default is by slug
+    #[arg(long, value_name = "ORDER", value_parser = ["name_asc", "name_desc", "created_asc", "created_desc"], conflicts_with = "user")]
+    sort: Option<String>,
     /// Only the organization with this slug
     #[arg(long, value_name = "SLUG", value_parser = Slug::parse, conflicts_with = "user")]
     slug: Option<Slug>,
@@ -188,6 +194,12 @@ pub struct ListOrganizationMembersArgs {
     /// Part of the email address or the name
     #[arg(long, value_name = "TEXT")]
     search: Option<String>,
+    /// Beginnings of words of the name or the email address, without regard to accents
+    #[arg(long, value_name = "WORDS")]
+    words: Option<String>,
+    /// Order of the list
+    #[arg(long, value_name = "ORDER", value_parser = ["name_asc", "name_desc", "email_asc", "email_desc"])]
+    sort: Option<String>,
     /// Only the member with this email address
     #[arg(long, value_name = "EMAIL")]
     email: Option<String>,
@@ -270,16 +282,26 @@ impl OrganizationsCommand {
                         .show(&json!({"removed": named}), || format!("removed organization {named}"))?;
                     Box::pin(note_bulk_change(&api, tenant, named, &mut context.terminal)).await;
                 }
-                Self::Members(ListOrganizationMembersArgs { search, email, role, organization }) => {
+                Self::Members(ListOrganizationMembersArgs {
+                    search,
+                    words,
+                    sort,
+                    email,
+                    role,
+                    organization,
+                }) => {
                     let search = OrganizationMemberSearch {
                         q: search.clone(),
                         email: email.clone(),
                         role: role.clone(),
+                        search: words.clone(),
+                        sort: sort.clone(),
+                        total: None,
                     };
                     let call = ListOrganizationMembers::call(&organization.named)
                         .tenant(&organization.tenant)
                         .query(&search);
-                    let list = organization.connection.authorised(context).await?.list(call).await?;
+                    let list = organization.connection.authorised(context).await?.list_counted(call).await?;
                     let members = list.body()?;
                     context.terminal.show(&json!({"items": list.json}), || member_table(&members))?;
                 }
@@ -355,8 +377,16 @@ impl ListOrganizationsArgs {
             if custom.len() < self.custom.len() {
                 return Err(CommandError::usage("--custom has one name twice").remedy("give each name once"));
             }
-            let search = OrganizationSearch { q: self.search.clone(), slug: self.slug.clone(), custom };
-            let list = api.list(ListOrganizations::call().tenant(&self.tenant).query(&search)).await?;
+            let search = OrganizationSearch {
+                q: self.search.clone(),
+                search: self.words.clone(),
+                slug: self.slug.clone(),
+                custom,
+                sort: self.sort.clone(),
+                ..OrganizationSearch::default()
+            };
+            let list =
+                api.list_counted(ListOrganizations::call().tenant(&self.tenant).query(&search)).await?;
             (json!({"items": list.json}), Vec::from_iter(list.body()?.iter().map(row)))
         };
         context.terminal.show(&items, || table(&headings, &rows, "no organizations"))

@@ -3,6 +3,7 @@
 use std::pin::Pin;
 use std::time::Duration;
 
+use hellojohn_api::operations::users::{SearchUsers, UserBody};
 use hellojohn_api::page::{CountedPage, MAX_LIMIT};
 use hellojohn_api::parameter::{CURSOR, LIMIT};
 use hellojohn_api::{ApiCall, Operation, PageOf, UntypedCall};
@@ -63,6 +64,14 @@ impl ApiClient {
         &self,
         call: ApiCall<O>,
     ) -> Result<ApiAnswer<Vec<T>>, CallError> {
+        self.list_untyped(&call.untyped).await.map(ApiAnswer::typed)
+    }
+
+    /// As [`Self::list`], for the search for users.
+    pub async fn list_users(
+        &self,
+        call: ApiCall<SearchUsers>,
+    ) -> Result<ApiAnswer<Vec<UserBody>>, CallError> {
         self.list_untyped(&call.untyped).await.map(ApiAnswer::typed)
     }
 

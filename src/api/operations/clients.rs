@@ -99,6 +99,9 @@ pub struct ClientFilter {
     /// Part of the client_id or the name, in any case.
     #[schemars(length(max = MAX_SEARCH), extend("example" = "we"))]
     pub q: Option<String>,
+    /// Words of the client_id or the name. Each must begin a word, in any order. Case, accents and punctuation do not count.
+    #[schemars(length(max = MAX_SEARCH), extend("example" = "we"))]
+    pub search: Option<String>,
 }
 
 #[derive(Debug, Default, Serialize, Deserialize, JsonSchema)]

@@ -9,6 +9,7 @@ use hellojohn_domain::roles::role::Role;
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::{Deserialize, Serialize};
 
+use super::tenants::MAX_SEARCH;
 use crate::Auth;
 use crate::operation::operations;
 use crate::page::{PageItem, PageOf};
@@ -28,6 +29,7 @@ operations! {
     ListGroups(slug: SLUG) = Get "/v1/admin/tenants/{slug}/groups" {
         tag: "rbac", plane: Control, guard: Auth::FIND_USERS,
         parameters: [LIMIT, CURSOR, CONSISTENCY, MIN_INDEX],
+        query: GroupFilter,
         response: PageOf<NamedGroup>,
         statuses: [200: body("A page of groups.").headers(&[APPLIED_INDEX])],
         codes: [TenantNotFound],
@@ -100,6 +102,14 @@ operations! {
         statuses: [204: empty("The members are changed.")],
         codes: [TenantNotFound, GroupNotFound, UserNotFound, UpgradePending, TenantDbMissing, TenantDbError],
     }
+}
+
+#[derive(Debug, Default, Serialize, Deserialize, JsonSchema)]
+#[serde(default)]
+pub struct GroupFilter {
+    /// Words of the name. Each must begin a word, in any order. Case, accents and punctuation do not count.
+    #[schemars(length(max = MAX_SEARCH), extend("example" = "fin"))]
+    pub search: Option<String>,
 }
 
 #[derive(Debug, Serialize, Deserialize)]

@@ -11,10 +11,11 @@ use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 
+use super::tenants::MAX_SEARCH;
 use super::users::CustomSchema;
 use crate::Auth;
 use crate::operation::operations;
-use crate::page::{PageItem, PageOf};
+use crate::page::{CountedPage, PageItem, PageOf};
 use crate::parameter::{CURSOR, LIMIT, Parameter, TENANT_ID, USER_ID};
 use crate::request::RequiredJson;
 use crate::response::{DONE, ResponseSpec, body};
@@ -36,8 +37,8 @@ operations! {
         tag: "organizations", plane: User, guard: Auth::FIND_USERS,
         parameters: [TENANT_ID, LIMIT, CURSOR, CUSTOM_FILTER],
         query: OrganizationSearch,
-        response: PageOf<OrganizationBody>,
-        statuses: [200: body("A page of organizations, in the order of their slugs.")],
+        response: CountedPage<OrganizationBody>,
+        statuses: [200: body("A page of organizations. Without `sort`, the order is that of their slugs.")],
         codes: [TenantNotFound, OrganizationsOff, TenantDbMissing, TenantDbError],
     }
 
@@ -94,8 +95,8 @@ operations! {
         tag: "organizations", plane: User, guard: Auth::FIND_USERS,
         parameters: [TENANT_ID, LIMIT, CURSOR],
         query: OrganizationMemberSearch,
-        response: PageOf<OrganizationMemberBody>,
-        statuses: [200: body("A page of members, in the order of their ids.")],
+        response: CountedPage<OrganizationMemberBody>,
+        statuses: [200: body("A page of members. Without `sort` and `search`, the order is that of their ids.")],
         codes: [TenantNotFound, OrganizationsOff, OrganizationNotFound, TenantDbMissing, TenantDbError],
     }
 
@@ -151,6 +152,9 @@ operations! {
 #[derive(Debug, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct OrganizationSearch {
+    /// Words of the slug or the name. Each must begin a word, in any order. Case, accents and punctuation do not count.
+    #[schemars(length(max = MAX_SEARCH), extend("example" = "glob"))]
+    pub search: Option<String>,
     /// A part of an organization's slug or name, in any case.
     #[schemars(extend("example" = "glob"))]
     pub q: Option<String>,
@@ -161,11 +165,26 @@ pub struct OrganizationSearch {
     #[serde(skip_deserializing)]
     #[schemars(skip)]
     pub custom: BTreeMap<String, String>,
+    /// Sorts by the name or by the time of creation.
+    #[schemars(
+        with = "String",
+        extend("enum" = ["name_asc", "name_desc", "created_asc", "created_desc"], "example" = "name_asc")
+    )]
+    pub sort: Option<String>,
+    /// With `true`, the page has a `total`.
+    #[schemars(with = "bool", extend("example" = true))]
+    pub total: Option<String>,
+    /// With `true`, each organization has the field `member_count`.
+    #[schemars(with = "bool", extend("example" = true))]
+    pub summary: Option<String>,
 }
 
 #[derive(Debug, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct OrganizationMemberSearch {
+    /// Words of the name or the email address. Each must begin a word, in any order. Case, accents and punctuation do not count.
+    #[schemars(length(max = MAX_SEARCH), extend("example" = "ann"))]
+    pub search: Option<String>,
     /// A part of a member's email address or name, in any case.
     #[schemars(extend("example" = "ann"))]
     pub q: Option<String>,
@@ -175,6 +194,15 @@ pub struct OrganizationMemberSearch {
     /// Members who have this role in the organization.
     #[schemars(length(min = 1), extend("example" = "member"))]
     pub role: Option<String>,
+    /// Sorts by the name or by the email address. With `search`, the default is `name_asc`.
+    #[schemars(
+        with = "String",
+        extend("enum" = ["name_asc", "name_desc", "email_asc", "email_desc"], "example" = "name_asc")
+    )]
+    pub sort: Option<String>,
+    /// With `true`, the page has a `total`, unless `search` finds more than 10,000 members.
+    #[schemars(with = "bool", extend("example" = true))]
+    pub total: Option<String>,
 }
 
 /// An organization, as administrators see it.
@@ -194,17 +222,16 @@ pub struct OrganizationBody {
     pub custom: Map<String, Value>,
     pub created_at: Timestamp,
     pub updated_at: Timestamp,
+    /// Only in a list with `summary=true`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub member_count: Option<u64>,
 }
 
 impl From<Organization> for OrganizationBody {
     fn from(organization: Organization) -> Self {
         let Organization { id, slug, name, status, require, custom, created_at, updated_at } = organization;
-        Self { id, slug, name, status, require, custom, created_at, updated_at }
+        Self { id, slug, name, status, require, custom, created_at, updated_at, member_count: None }
     }
-}
-
-impl PageItem for OrganizationBody {
-    const PAGE: &'static str = "OrganizationPage";
 }
 
 #[derive(Debug, Default, Serialize, Deserialize, JsonSchema)]
@@ -283,10 +310,6 @@ pub struct OrganizationMemberBody {
     pub source: Option<String>,
     /// When the user joined.
     pub created_at: Timestamp,
-}
-
-impl PageItem for OrganizationMemberBody {
-    const PAGE: &'static str = "OrganizationMemberPage";
 }
 
 #[derive(Debug, Default, Serialize, Deserialize, JsonSchema)]

@@ -10,7 +10,7 @@ use super::organization_invitations::{
 use super::organizations::{ORGANIZATION, OrganizationMemberBody, OrganizationMemberSearch};
 use crate::Auth;
 use crate::operation::operations;
-use crate::page::{PageItem, PageOf};
+use crate::page::{CountedPage, PageItem, PageOf};
 use crate::parameter::{CURSOR, LIMIT, USER_ID};
 use crate::request::RequiredJson;
 use crate::response::{DONE, body};
@@ -76,8 +76,8 @@ operations! {
         tag: "me", plane: User, guard: Auth::Member,
         parameters: [LIMIT, CURSOR],
         query: OrganizationMemberSearch,
-        response: PageOf<OrganizationMemberBody>,
-        statuses: [200: body("A page of members, in the order of their ids.")],
+        response: CountedPage<OrganizationMemberBody>,
+        statuses: [200: body("A page of members. Without `sort` and `search`, the order is that of their ids.")],
         codes: [
             InsufficientScope, OrganizationsOff, OrganizationNotFound, Forbidden, AccessDenied, LoginRequired,
             UnmetAuthenticationRequirements, NetworkNotAllowed, TenantDbMissing, TenantDbError,

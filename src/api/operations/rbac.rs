@@ -9,6 +9,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 
+use super::tenants::MAX_SEARCH;
 use crate::Auth;
 use crate::operation::operations;
 use crate::page::{PageItem, PageOf};
@@ -126,6 +127,9 @@ operations! {
 #[derive(Debug, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct RoleListQuery {
+    /// Words of the name. Each must begin a word, in any order. Case, accents and punctuation do not count.
+    #[schemars(length(max = MAX_SEARCH), extend("example" = "edit"))]
+    pub search: Option<String>,
     /// Stops counting the holders of a role at this number, which is faster for large groups.
     #[schemars(range(max = u32::MAX), extend("example" = 1000))]
     pub count_up_to: Option<u32>,

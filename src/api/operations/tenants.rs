@@ -144,6 +144,9 @@ pub struct TenantFilter {
     /// Part of the slug or the name, in any case.
     #[schemars(length(max = MAX_SEARCH), extend("example" = "ac"))]
     pub q: Option<String>,
+    /// Words of the slug or the name. Each must begin a word, in any order. Case, accents and punctuation do not count.
+    #[schemars(length(max = MAX_SEARCH), extend("example" = "ac"))]
+    pub search: Option<String>,
 }
 
 #[derive(Debug, Default, Serialize, Deserialize, JsonSchema)]

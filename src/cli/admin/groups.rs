@@ -6,8 +6,8 @@ use std::time::Duration;
 
 use clap::{Args, Subcommand};
 use hellojohn_api::operations::groups::{
-    ChangeGroupMembers, DeleteGroup, GetGroup, GroupMember, GroupMemberChange, GroupRename, ListGroupMembers,
-    ListGroups, NamedGroup, PutGroup, RenameGroup,
+    ChangeGroupMembers, DeleteGroup, GetGroup, GroupFilter, GroupMember, GroupMemberChange, GroupRename,
+    ListGroupMembers, ListGroups, NamedGroup, PutGroup, RenameGroup,
 };
 use hellojohn_api::operations::tenants::GetTenant;
 use hellojohn_client::ApiAnswer;
@@ -77,6 +77,9 @@ pub enum GroupsCommand {
 
 #[derive(Debug, Args)]
 pub struct ListGroupsArgs {
+    /// Beginnings of words of the name
+    #[arg(long, value_name = "WORDS")]
+    search: Option<String>,
     /// Tenant of the groups
     #[arg(long, value_name = "SLUG", value_parser = Slug::parse)]
     tenant: Slug,
@@ -152,8 +155,9 @@ pub struct AddGroupMembersArgs {
 impl GroupsCommand {
     pub(super) async fn run(&self, context: &mut CommandContext<'_>) -> Result<ExitKind, CommandError> {
         match self {
-            Self::List(ListGroupsArgs { tenant, connection }) => {
-                let list = connection.authorised(context).await?.list(ListGroups::call(tenant)).await?;
+            Self::List(ListGroupsArgs { search, tenant, connection }) => {
+                let call = ListGroups::call(tenant).query(&GroupFilter { search: search.clone() });
+                let list = connection.authorised(context).await?.list(call).await?;
                 let groups = list.body()?;
                 context.terminal.show(&json!({ "items": list.json }), || group_table(&groups))?;
             }

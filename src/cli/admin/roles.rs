@@ -1,7 +1,7 @@
 //! `hellojohn admin roles`: the roles that a tenant uses.
 
 use clap::Args;
-use hellojohn_api::operations::rbac::{CountedRole, ListRoles};
+use hellojohn_api::operations::rbac::{CountedRole, ListRoles, RoleListQuery};
 use hellojohn_control::Slug;
 use serde_json::json;
 
@@ -15,6 +15,9 @@ use crate::terminal::{cell, table};
 #[command(after_long_help = "Examples:
   hellojohn admin roles --tenant acme")]
 pub struct ListRolesArgs {
+    /// Beginnings of words of the name
+    #[arg(long, value_name = "WORDS")]
+    search: Option<String>,
     /// Tenant of the roles
     #[arg(long, value_name = "SLUG", value_parser = Slug::parse)]
     tenant: Slug,
@@ -25,7 +28,8 @@ pub struct ListRolesArgs {
 impl ListRolesArgs {
     pub(super) async fn run(&self, context: &mut CommandContext<'_>) -> Result<ExitKind, CommandError> {
         let api = self.connection.authorised(context).await?;
-        let list = api.list(ListRoles::call().tenant(&self.tenant)).await?;
+        let query = RoleListQuery { search: self.search.clone(), count_up_to: None };
+        let list = api.list(ListRoles::call().tenant(&self.tenant).query(&query)).await?;
         let roles = list.body()?;
         context.terminal.show(&json!({ "items": list.json }), || role_table(&roles))?;
         Ok(ExitKind::Ok)

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use clap::{Args, Subcommand, ValueEnum};
 use hellojohn_api::operations::keys::RotationOptions;
 use hellojohn_api::operations::tenants::{
-    DeleteTenant, GetTenant, ListTenants, PutTenant, PutTenantQuery, ShownTenant,
+    DeleteTenant, GetTenant, ListTenants, PutTenant, PutTenantQuery, ShownTenant, TenantFilter,
 };
 use hellojohn_client::{ApiAnswer, Condition};
 use hellojohn_control::documents::{IssuerMode, Tenant, TenantStatus};
@@ -85,6 +85,9 @@ pub enum TenantsCommand {
 
 #[derive(Debug, Args)]
 pub struct ListTenantsArgs {
+    /// Beginnings of words of the slug or the name
+    #[arg(long, value_name = "WORDS")]
+    search: Option<String>,
     #[command(flatten)]
     connection: ApiConnection,
 }
@@ -182,8 +185,9 @@ pub struct DeleteTenantArgs {
 impl TenantsCommand {
     pub async fn run(&self, context: &mut CommandContext<'_>) -> Result<ExitKind, CommandError> {
         match self {
-            TenantsCommand::List(ListTenantsArgs { connection }) => {
-                let items = connection.authorised(context).await?.list(ListTenants::call()).await?.json;
+            TenantsCommand::List(ListTenantsArgs { search, connection }) => {
+                let call = ListTenants::call().query(&TenantFilter { q: None, search: search.clone() });
+                let items = connection.authorised(context).await?.list(call).await?.json;
                 context.terminal.show(&json!({ "items": items }), || {
                     let columns = [
                         ("SLUG", field!(Tenant.slug)),

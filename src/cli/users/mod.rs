@@ -9,6 +9,7 @@ mod expire;
 mod history;
 mod import;
 mod invite;
+mod list;
 mod mails;
 mod origin;
 mod progress;
@@ -30,6 +31,7 @@ use expire::ExpireUserArgs;
 use history::ShowUserHistory;
 pub use import::Import;
 use invite::InviteUserArgs;
+use list::ListUsersArgs;
 use mails::ShowMails;
 use origin::UserOriginArgs;
 use receipt::ShowReceipt;
@@ -46,6 +48,7 @@ use crate::runtime::block_on;
 /// The commands under `users`. The help of a variant without a comment is that of its type.
 #[derive(Debug, Subcommand)]
 pub enum UsersCommand {
+    List(ListUsersArgs),
     Invite(InviteUserArgs),
     Access(CheckUserAccess),
     Roles(UserRolesArgs),
@@ -82,6 +85,7 @@ impl UsersCommand {
     pub fn run(&self, context: &mut CommandContext<'_>) -> Result<ExitKind, CommandError> {
         block_on(async {
             match self {
+                UsersCommand::List(list) => list.run(context).await,
                 UsersCommand::Invite(invite) => invite.run(context).await,
                 UsersCommand::Access(access) => access.run(context).await,
                 UsersCommand::Roles(roles) => roles.run(context).await,

@@ -48,7 +48,8 @@ pub(crate) async fn find_clients(
     visit: &Visit,
     call: ApiCall<ListClients>,
 ) -> Result<PageOf<AnsweredClient>, ApiProblem> {
-    let page: PageOf<Value> = visit.send(call.query(&ClientFilter { q: visit.given("q") })).await?.parse()?;
+    let page: PageOf<Value> =
+        visit.send(call.query(&ClientFilter { q: visit.given("q"), search: None })).await?.parse()?;
     Ok(PageOf { items: page.items.iter().map(AnsweredClient::of).collect(), next_cursor: page.next_cursor })
 }
 

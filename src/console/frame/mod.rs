@@ -5,7 +5,6 @@ mod assets;
 mod confirmation;
 pub(crate) mod icons;
 pub(crate) mod kept_form;
-pub(crate) mod list_total;
 pub(crate) mod login;
 pub mod own_admin_ui;
 mod render;

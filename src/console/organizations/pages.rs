@@ -21,7 +21,6 @@ use super::connections::OrganizationConnections;
 use super::keys::{create_key, describe_keys};
 use crate::Shown;
 use crate::frame::api::{ApiProblem, ApiReply, segment};
-use crate::frame::list_total::list_total;
 use crate::frame::visit::{Visit, go_to};
 use crate::mfa::sentences::RuleLine;
 use crate::users::groups::find_user;
@@ -46,9 +45,13 @@ pub(crate) async fn list(visit: Visit) -> Shown {
         return visit.show_again("organization_new", typed, problem.as_ref());
     }
     let call = ListOrganizations::call().tenant(&visit.slug).cursor(visit.value("cursor"));
-    let search = OrganizationSearch { q: visit.given("q"), ..OrganizationSearch::default() };
+    let search = OrganizationSearch {
+        q: visit.given("q"),
+        total: Some(true.to_string()),
+        ..OrganizationSearch::default()
+    };
     let page = visit.read(call.query(&search)).await?;
-    let total = list_total(&visit, &page, None);
+    let total = page.total;
     let has_unknown = Box::pin(has_members_of_unknown_origin(&visit)).await?;
     visit.show(
         "organizations",

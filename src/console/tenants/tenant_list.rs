@@ -70,7 +70,7 @@ pub(crate) async fn list(visit: Visit) -> Shown {
 
 /// The tenants that the request's `q` selects.
 pub(crate) async fn find_tenants(visit: &Visit, limit: usize) -> Result<PageOf<TenantRow>, ApiProblem> {
-    let call = ListTenants::call().query(&TenantFilter { q: visit.given("q") });
+    let call = ListTenants::call().query(&TenantFilter { q: visit.given("q"), search: None });
     let page: PageOf<Value> = visit.send(call.limit(limit)).await?.parse()?;
     let view = visit.app().control_plane.plane().view();
     let row = |shown: &Value| {

@@ -79,7 +79,8 @@ pub(crate) async fn list(visit: Visit) -> Shown {
     }
     let entry = visit.tenant_entry().await?;
     let call = ListRoles::call().tenant(&visit.slug).cursor(visit.value("cursor"));
-    let roles = visit.read(call.query(&RoleListQuery { count_up_to: Some(MAX_COUNTED) })).await?;
+    let roles =
+        visit.read(call.query(&RoleListQuery { search: None, count_up_to: Some(MAX_COUNTED) })).await?;
     let line = |role: CountedRole| RoleLine {
         group: entry.tenant.settings.groups.get(&role.name).cloned(),
         holders: format!("{}{}", role.holders, if role.holders == i64::from(MAX_COUNTED) { "+" } else { "" }),

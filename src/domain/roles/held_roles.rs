@@ -148,6 +148,14 @@ pub fn roles_that_give<'a>(tenant: &'a Tenant, role: &'a str) -> Vec<&'a str> {
     roles_that_give_any(tenant, &[role])
 }
 
+/// The names under which a role's direct holders are stored: its own and its former ones. Empty for a deleted group.
+pub fn stored_names(tenant: &Tenant, role: &str) -> Vec<String> {
+    let name = tenant.present_name(role);
+    let former = tenant.renamed_groups.iter().filter(|(_, renamed)| renamed.to.as_str() == name);
+    let names = former.map(|(former, _)| former.as_str()).chain([name]);
+    names.filter(|_| !tenant.deleted_groups.contains(name)).map(str::to_owned).collect()
+}
+
 /// As [`roles_that_give`], for several roles.
 pub fn roles_that_give_any<'a>(tenant: &'a Tenant, roles: &[&'a str]) -> Vec<&'a str> {
     let mut included_by: BTreeMap<&str, Vec<&str>> = BTreeMap::new();

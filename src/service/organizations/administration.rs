@@ -19,10 +19,12 @@ use hellojohn_domain::values::derived_slug::derive_slug;
 use hellojohn_domain::values::merge_patch::merge;
 use hellojohn_domain::values::pasted;
 use hellojohn_store::UnitOfWork;
-use hellojohn_store::pg::organizations::OrganizationQuery;
+use hellojohn_store::pg::organizations::list::{OrganizationCursor, OrganizationQuery};
+use hellojohn_store::pg::organizations::member_list::MemberCursor;
 use hellojohn_store::pg::organizations::members::OrganizationMemberQuery;
 use hellojohn_store::pg::upkeep::bulk_tasks::BulkTask;
 
+use super::member_list::{FoundPage, read_members};
 use super::own_organizations::slug_with_ending;
 use super::{
     LastOwner, LockedOrganization, OrganizationService, organization_not_found, organization_settings,
@@ -34,7 +36,7 @@ use crate::request::bulk_work::await_change;
 use crate::{Code, Error, Result};
 
 impl OrganizationService {
-    /// The next organizations by slug.
+    /// At most `limit` organizations after `after`.
     ///
     /// # Errors
     /// `tenant_not_found`, `organizations_off`, `storage_unavailable`.
@@ -43,14 +45,23 @@ impl OrganizationService {
         by: &Administrator,
         tenant: &Slug,
         search: &OrganizationQuery,
-        after: Option<&Slug>,
+        after: Option<&OrganizationCursor>,
         limit: usize,
-    ) -> Result<Vec<OrganizationBody>> {
+    ) -> Result<FoundPage<OrganizationBody, OrganizationCursor>> {
         let entry = self.entry(by, tenant)?;
         organization_settings(&entry.tenant)?;
         let mut work = self.0.stores.read(&entry.tenant).await?;
-        let found = work.organizations().page(search, after, limit).await?;
-        Ok(found.into_iter().map(OrganizationBody::from).collect())
+        let page = work.organizations().page(search, after, limit).await?;
+        let mut items: Vec<OrganizationBody> = page.found.into_iter().map(OrganizationBody::from).collect();
+        if search.has_member_counts {
+            let ids: Vec<OrganizationId> = items.iter().map(|item| item.id).collect();
+            let counts = work.organizations().count_members(&ids).await?;
+            for (item, count) in items.iter_mut().zip(counts) {
+                item.member_count = Some(count.unsigned_abs());
+            }
+        }
+        let total = if search.has_total { Some(work.organizations().count(search).await?) } else { None };
+        Ok(FoundPage { items, next: page.stopped_at, total })
     }
 
     /// # Errors
@@ -180,7 +191,7 @@ impl OrganizationService {
         self.0.bulk_work.work_after_commit(&entry.tenant, &tasks).await
     }
 
-    /// The next members by id.
+    /// At most `limit` members after `after`.
     ///
     /// # Errors
     /// Those of [`Self::read_organization`].
@@ -190,19 +201,14 @@ impl OrganizationService {
         tenant: &Slug,
         named: &OrganizationRef,
         search: &OrganizationMemberQuery,
-        after: Option<UserId>,
+        after: Option<&MemberCursor>,
         limit: usize,
-    ) -> Result<Vec<OrganizationMemberBody>> {
+    ) -> Result<FoundPage<OrganizationMemberBody, MemberCursor>> {
         let entry = self.entry(by, tenant)?;
-        let settings = organization_settings(&entry.tenant)?;
+        organization_settings(&entry.tenant)?;
         let mut work = self.0.stores.read(&entry.tenant).await?;
         let id = find_organization(&mut work, &entry.tenant, named).await?.id;
-        // A removed role is still stored, but does not count.
-        if search.role.as_deref().is_some_and(|role| !settings.has_role(role)) {
-            return Ok(Vec::new());
-        }
-        let found = work.organizations().search_members(id, search, after, limit).await?;
-        Ok(found.iter().map(|row| member_body(settings, &row.member, &row.user)).collect())
+        read_members(&mut work, &entry.tenant, id, search, after, limit).await
     }
 
     /// # Errors

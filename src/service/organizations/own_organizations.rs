@@ -13,9 +13,10 @@ use hellojohn_domain::organizations::{
 use hellojohn_domain::runtime::rng;
 use hellojohn_domain::values::derived_slug::derive_slug;
 use hellojohn_domain::values::pasted;
+use hellojohn_store::pg::organizations::member_list::MemberCursor;
 use hellojohn_store::pg::organizations::members::OrganizationMemberQuery;
 
-use super::administration::member_body;
+use super::member_list::{FoundPage, read_members};
 use super::member_login::MemberTask;
 use super::{
     LastOwner, LockedOrganization, MemberLogin, OrganizationService, checked_member_roles,
@@ -155,7 +156,7 @@ impl OrganizationService {
             .await
     }
 
-    /// The next members by id, of those that match the search.
+    /// At most `limit` members after `after`, of those that match the search.
     ///
     /// # Errors
     /// Those of [`Self::read_owned_organization`], with `forbidden` if no role of the user may list them.
@@ -164,18 +165,14 @@ impl OrganizationService {
         session: &MemberSession,
         named: &OrganizationRef,
         search: &OrganizationMemberQuery,
-        after: Option<UserId>,
+        after: Option<&MemberCursor>,
         limit: usize,
-    ) -> Result<Vec<OrganizationMemberBody>> {
+    ) -> Result<FoundPage<OrganizationMemberBody, MemberCursor>> {
         let tenant = &session.login.entry.tenant;
-        let (settings, mut work) = (organization_settings(tenant)?, self.0.stores.read(tenant).await?);
+        organization_settings(tenant)?;
+        let mut work = self.0.stores.read(tenant).await?;
         let id = session.login.check_task(&self.0.access, &mut work, named, MemberTask::List).await?.0.id;
-        // A removed role is still stored, but does not count.
-        if search.role.as_deref().is_some_and(|role| !settings.has_role(role)) {
-            return Ok(Vec::new());
-        }
-        let found = work.organizations().search_members(id, search, after, limit).await?;
-        Ok(found.iter().map(|row| member_body(settings, &row.member, &row.user)).collect())
+        read_members(&mut work, tenant, id, search, after, limit).await
     }
 
     /// Replaces the roles of a member. Without `roles` it removes the member, which every user may do to themselves.

@@ -7,6 +7,7 @@ use hellojohn_api::operations::rbac::CountedRole;
 use hellojohn_control::{Slug, TenantEntry};
 use hellojohn_domain::accounts::user::UserId;
 use hellojohn_domain::roles::role::Role;
+use hellojohn_domain::search_text::SearchWords;
 use hellojohn_store::pg::roles::holders::RoleHolder;
 
 use super::{AdditionTerms, NameChanges, RoleService};
@@ -19,7 +20,7 @@ use crate::{Code, Result};
 const MAX_CHANGED_MEMBERS: usize = 200;
 
 impl RoleService {
-    /// The next roles and groups by name.
+    /// The next roles and groups by name, of those that the words find.
     ///
     /// # Errors
     /// `tenant_not_found`, `storage_unavailable`.
@@ -27,6 +28,7 @@ impl RoleService {
         &self,
         by: &Administrator,
         tenant: &Slug,
+        words: &SearchWords,
         after: Option<&Role>,
         limit: usize,
         count_up_to: Option<u32>,
@@ -38,7 +40,7 @@ impl RoleService {
         let mut work = self.0.stores.read(tenant).await?;
         let mut counts = work
             .roles()
-            .count_holders([&declared, &deleted], after.map_or("", Role::as_str), limit, count_up_to)
+            .count_holders([&declared, &deleted], words, after.map_or("", Role::as_str), limit, count_up_to)
             .await?;
         for (name, holders) in &mut counts {
             if tenant.renamed_groups.values().any(|renamed| renamed.to == *name) {

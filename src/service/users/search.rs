@@ -2,13 +2,14 @@
 
 use std::collections::BTreeMap;
 
-use hellojohn_api::operations::users::UserSummary;
+use hellojohn_api::operations::users::{ListedGroupMembership, ListedOrganizationMembership, UserSummary};
 use hellojohn_control::Slug;
 use hellojohn_control::documents::source_name;
 use hellojohn_domain::accounts::user::UserId;
+use hellojohn_domain::roles::held_roles::stored_names;
 use hellojohn_store::pg::scan::ScanResult;
+use hellojohn_store::pg::users::criteria::UserCriterion;
 use hellojohn_store::pg::users::search::{FoundUser, UserCursor, UserQuery};
-use hellojohn_store::pg::users::summaries::UserSummaryRow;
 
 use super::UserService;
 use crate::audit::Administrator;
@@ -43,7 +44,7 @@ impl UserService {
     ) -> Result<ScanResult<FoundUser, UserCursor>> {
         let entry = self.entry(by, tenant)?;
         let mut work = self.0.stores.begin(&entry.tenant).await?;
-        let users = work.user_search().page(&entry.tenant, query, after, limit).await?;
+        let users = Box::pin(work.user_search().page(&entry.tenant, query, after, limit)).await?;
         work.rollback();
         Ok(users)
     }
@@ -65,21 +66,51 @@ impl UserService {
         Ok(total)
     }
 
+    /// Summaries of accounts that the query has found, with the memberships by which it filters.
+    ///
     /// # Errors
     /// `tenant_not_found`, `storage_unavailable`.
     pub async fn summarize_users(
         &self,
         by: &Administrator,
         tenant: &Slug,
+        query: &UserQuery,
         ids: &[UserId],
     ) -> Result<BTreeMap<UserId, UserSummary>> {
         let entry = self.entry(by, tenant)?;
-        let rows = self.0.stores.read(&entry.tenant).await?.user_search().summarize(ids).await?;
+        let (mut names, mut organization) = (None, None);
+        for criterion in &query.criteria {
+            match criterion {
+                UserCriterion::MemberOf(role) => names = Some(stored_names(&entry.tenant, role.as_str())),
+                UserCriterion::Organization(id) => organization = Some(*id),
+                _ => {}
+            }
+        }
+        let mut work = self.0.stores.read(&entry.tenant).await?;
+        let rows = work.user_search().summarize(ids, names.as_deref(), organization).await?;
+        let shown = |sources: &[String]| -> Vec<String> {
+            sources.iter().map(|source| source_name(source).to_owned()).collect()
+        };
+        let settings = entry.tenant.settings.organizations.as_ref();
         let mut summaries = BTreeMap::new();
-        for UserSummaryRow { id, roles, sources, mfa, invited } in rows {
-            let roles = entry.tenant.present_names(&roles);
-            let sources = sources.iter().map(|source| source_name(source).to_owned()).collect();
-            summaries.insert(UserId(id), UserSummary { roles, sources, mfa, invited });
+        for row in rows {
+            let summary = UserSummary {
+                roles: entry.tenant.present_names(&row.roles),
+                sources: shown(&row.sources),
+                mfa: row.mfa,
+                invited: row.invited,
+                group: names.is_some().then(|| ListedGroupMembership {
+                    expires_at: row.group_expiry,
+                    sources: shown(&row.group_sources),
+                }),
+                organization: settings.zip(row.organization_roles.as_deref()).map(|(settings, roles)| {
+                    ListedOrganizationMembership {
+                        roles: settings.roles_in_force(roles),
+                        source: row.organization_source.as_deref().map(|id| source_name(id).to_owned()),
+                    }
+                }),
+            };
+            summaries.insert(UserId(row.id), summary);
         }
         Ok(summaries)
     }

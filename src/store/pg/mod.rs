@@ -21,6 +21,7 @@ pub mod roles;
 mod rows;
 pub mod saml;
 pub mod scan;
+mod search_words;
 pub mod sessions;
 mod single_statement;
 pub mod sources;

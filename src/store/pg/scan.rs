@@ -7,7 +7,7 @@ use sqlx::{FromRow, Row as _};
 #[derive(Debug)]
 pub struct ScanResult<T, Cursor> {
     pub found: Vec<T>,
-    /// The last row that a quick search has read, if it stopped at its limit. Later rows may match.
+    /// The last row that the search has read, if it stopped at a limit. Later rows may match.
     pub stopped_at: Option<Cursor>,
 }
 
@@ -28,6 +28,13 @@ impl<'r, T: FromRow<'r, PgRow>> FromRow<'r, PgRow> for ScannedRow<T> {
 }
 
 impl<T, Cursor> ScanResult<T, Cursor> {
+    /// Makes a page from up to `limit + 1` rows. The additional row shows that there is a next page.
+    pub(super) fn cut(mut found: Vec<T>, limit: usize, cursor: impl Fn(&T) -> Cursor) -> Self {
+        let has_more = found.len() > limit;
+        found.truncate(limit);
+        Self { stopped_at: found.last().filter(|_| has_more).map(cursor), found }
+    }
+
     pub(super) fn of_rows(rows: Vec<ScannedRow<T>>, cursor: impl Fn(&T) -> Cursor) -> Self {
         let stopped_at = rows.last().filter(|last| last.is_last).map(|last| cursor(&last.row));
         Self { found: rows.into_iter().filter(|one| one.is_match).map(|one| one.row).collect(), stopped_at }

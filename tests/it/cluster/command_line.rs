@@ -303,6 +303,10 @@ fn groups_and_access_are_managed_by_commands() {
 
     assert!(run("users invite ann+x@example.com --group staff", 0).contains("created the user"));
     assert!(run("admin groups members staff", 0).contains("ann+x@example.com"));
+    assert!(
+        run("users list --search ANN --member-of staff --sort name_asc", 0).contains("ann+x@example.com")
+    );
+    assert!(!run("admin groups list --search ops", 0).contains("staff"));
     let email = dev.guide["email"].as_str().unwrap();
     let access = format!("users access {email} --client box");
     assert!(run(&format!("admin groups add R&D/ops {email} ann+x@example.co"), 1).contains("has no user"));

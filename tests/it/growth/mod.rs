@@ -56,6 +56,9 @@ const MAY_GROW: &[(&str, &[&str])] = &[
         "the response has an exact total, or all members of a group",
         &[
             "/v1/admin/users?total",
+            "/v1/admin/organizations?total",
+            "/v1/admin/organizations?summary",
+            "/v1/admin/organizations/{organization}/members?total",
             "console /tenants/{slug}/people",
             "console /tenants/{slug}/people?*",
             "/t/{slug}/scim/v2/{endpoint}",
@@ -74,12 +77,17 @@ const MAY_GROW: &[(&str, &[&str])] = &[
         "the statistics of up to 5,000 users are counted for each request",
         &["/v1/admin/stats", "console /tenants/{slug}/overview", "console /tenants/{slug}/mfa"],
     ),
-    ("a quick search reads a few thousand rows", &["console /tenants/{slug}/organizations"]),
+    (
+        "a quick search reads a few thousand rows",
+        &["console /tenants/{slug}/organizations", "/v1/admin/organizations/{organization}/members?search"],
+    ),
     (
         "no index serves this filter or order",
         &[
             "/v1/admin/audit?reason",
             "/v1/admin/organizations?q",
+            "/v1/admin/organizations?search",
+            "/v1/admin/organizations?sort",
             "/v1/admin/organizations/{organization}/members?q",
             "/v1/admin/users?origin",
             "/v1/admin/users?sort=last_login_desc",

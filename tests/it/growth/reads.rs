@@ -127,11 +127,11 @@ const FILTER_VALUES: &[(&str, &[&str])] = &[
     ("ORGANIZATION", &["organization"]),
     ("large", &["slug"]),
     ("large.example", &["domain"]),
-    ("half", &["group"]),
+    ("half", &["group", "member_of"]),
     ("E1", &["custom.NAME"]),
     ("true", &["active_only"]),
     ("2000-01-01T00:00:00Z", &["from", "last_login_after"]),
-    ("2100-01-01T00:00:00Z", &["to", "last_login_before"]),
+    ("2100-01-01T00:00:00Z", &["to", "last_login_before", "created_before", "inactive_since"]),
 ];
 
 /// These select no rows.
@@ -147,7 +147,19 @@ const NEEDED_QUERIES: &[(&str, &str)] = &[
 
 /// Downloads, tabs and searches that no description lists.
 const MORE_QUERIES: &[(&str, &[&str])] = &[
-    ("/v1/admin/users", &["q=aged", "sort=last_login_desc", "source=provider:corp", "mfa=true"]),
+    (
+        "/v1/admin/users",
+        &[
+            "q=aged",
+            "search=aged",
+            "search=aged0000001",
+            "sort=name_asc",
+            "sort=email_desc",
+            "sort=last_login_desc",
+            "source=provider:corp",
+            "mfa=true",
+        ],
+    ),
     ("console /audit", &["user=USER"]),
     ("/t/{slug}/account/keys", &["of=large"]),
     ("console /audit/download", &["user=USER&format=csv"]),

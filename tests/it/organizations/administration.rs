@@ -116,11 +116,16 @@ async fn filters_select_organizations_members_and_users() {
         ("users?organization=hooli", "ann bob"),
         ("users?organization=hooli&quick=true&sort=created_asc", "ann bob"),
         ("users?organization=globex&q=bob", ""),
+        ("users?organization=hooli&organization_role=billing", "bob"),
+        ("users?organization=globex&organization_role=billing&quick=true", ""),
+        ("users?organization_role=owner&sort=name_asc", "ann"),
         ("users/export?email=BOB@example.com", "bob"),
         ("users/export?organization=hooli", "ann bob"),
         ("users/export?organization=globex&email=bob@example.com", ""),
         ("organizations?slug=hooli", "hooli"),
         ("organizations?slug=hool", ""),
+        ("organizations?search=H%C3%B6o", "hooli"),
+        ("organizations?search=ooli", ""),
         ("organizations?custom.billing=c1", "globex"),
         ("organizations?custom.seats=5", "globex hooli"),
         ("organizations?custom.trial=true", "globex"),
@@ -129,11 +134,27 @@ async fn filters_select_organizations_members_and_users() {
         ("organizations/hooli/members?email=Bob@example.com", "bob"),
         ("organizations/hooli/members?email=cy@example.com", ""),
         ("organizations/hooli/members?role=billing", "bob"),
+        ("organizations/hooli/members?search=example&role=billing", "bob"),
+        ("organizations/hooli/members?sort=email_desc&q=nn", "ann"),
+        ("organizations/hooli/members?search=cy", ""),
         ("organizations/hooli/members?role=owner&q=bob", ""),
     ] {
         assert_eq!(Box::pin(find(list)).await, names, "{list}");
     }
+    let bob = get("users?organization=hooli&search=bob&summary=true").await.json();
+    assert_eq!(bob["items"][0]["summary"]["organization"], json!({"roles": ["billing"], "source": null}));
+    for (sort, slugs, members) in
+        [("name_desc", ["hooli", "globex"], 2), ("name_asc", ["globex", "hooli"], 1)]
+    {
+        let list = format!("organizations?sort={sort}&limit=1&total=true&summary=true");
+        let first = get(&list).await.json();
+        let second = get(&format!("{list}&cursor={}", text_of(&first, "next_cursor"))).await.json();
+        assert_eq!([text_of(&first["items"][0], "slug"), text_of(&second["items"][0], "slug")], slugs);
+        assert_eq!((&first["total"], &first["items"][0]["member_count"]), (&json!(2), &json!(members)));
+        assert!(second["next_cursor"].is_null());
+    }
     for (list, code) in [
+        ("organizations/hooli/members?sort=last_login_asc", "invalid_parameter"),
         ("users?organization=", "invalid_parameter"),
         ("users?organization=initech", "organization_not_found"),
         ("users/export?email=", "invalid_parameter"),

@@ -66,6 +66,38 @@ pub(super) async fn roles_in_globex(world: &World, email: &str) -> Value {
 }
 
 #[tokio::test]
+async fn an_owner_reads_members_in_one_order_over_all_pages_and_finds_no_username() {
+    let (mailing, _) = Box::pin(with_two_owners()).await;
+    let world = &mailing.world;
+    let members = "WITH made AS (INSERT INTO users (tenant, id, email, email_key, custom, created_at, updated_at) \
+            SELECT 'acme', gen_random_uuid(), 'm' || n || '@c.example', 'm' || n || '@c.example', \
+                jsonb_build_object('preferred_username', 'hidden' || n), now(), now() FROM generate_series(10, 69) n RETURNING id) \
+        INSERT INTO organization_members (tenant, organization_id, user_id, roles, created_at) \
+        SELECT 'acme', o.id, made.id, '{member}', now() FROM made, organizations o WHERE o.slug = 'globex'";
+    assert_eq!(world.sql(members).await, 60);
+    let ann = world.login("acme", ANN).await.access;
+    let list = async |query: &str| {
+        call_own(world, &ann, "GET", &format!("/globex/members?{query}"), Value::Null).await.json()
+    };
+    let first = list("sort=email_desc&total=true").await;
+    let second = list(&format!("sort=email_desc&cursor={}", text_of(&first, "next_cursor"))).await;
+    assert_eq!(first["total"], 61);
+    assert_eq!(first["items"][0]["email"], "m69@c.example");
+    assert_eq!(second["items"][0]["email"], "m19@c.example");
+    assert_eq!(list("search=m1&total=true&limit=2").await["total"], 10);
+    assert_eq!(list("search=hidden").await["items"], json!([]));
+
+    let mut browser = world.visitor();
+    Box::pin(browser.sit(ANN)).await;
+    let page = browser.open(PAGE).await;
+    for number in 10..59 {
+        page.shows(200, &format!("m{number}@c.example"));
+    }
+    drop(browser);
+    mailing.end().await;
+}
+
+#[tokio::test]
 async fn an_invitation_works_once_for_the_holder_of_its_email_address() {
     let (mailing, _) = Box::pin(with_two_owners()).await;
     let world = &mailing.world;

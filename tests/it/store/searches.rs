@@ -1,11 +1,17 @@
-//! Searches for one user among many read few rows.
+//! Searches among many users read few rows, and PostgreSQL finds words as the domain does.
 
 use hellojohn_control::documents::Tenant;
 use hellojohn_domain::accounts::email::Email;
 use hellojohn_domain::organizations::OrganizationId;
+use hellojohn_domain::search_text::{SearchWords, fold};
+use hellojohn_store::migrate::Migrations;
 use hellojohn_store::pg::organizations::members::OrganizationMemberQuery;
 use hellojohn_store::pg::users::criteria::UserCriterion;
 use hellojohn_store::pg::users::search::UserQuery;
+use hellojohn_store::pg::users::sorting::UserOrder;
+use proptest::strategy::{Strategy as _, ValueTree as _};
+use proptest::test_runner::TestRunner;
+use sqlx::AssertSqlSafe;
 use uuid::Uuid;
 
 use super::{execute, life, now, tenant};
@@ -42,7 +48,8 @@ async fn a_member_is_found_by_email_address_in_an_index() {
         ("u77@y", None, 0),
     ] {
         let email = email.map(|email| Email::parse(email).unwrap());
-        let search = OrganizationMemberQuery { text: text.to_owned(), email, role: None };
+        let search =
+            OrganizationMemberQuery { text: text.to_owned(), email, ..OrganizationMemberQuery::default() };
         let find = Box::pin(async {
             let database = db.database();
             let mut work = database.begin_in(&tenant("acme"), &life()).await.unwrap();
@@ -78,4 +85,108 @@ async fn a_rare_custom_value_is_found_in_an_index_and_a_common_one_fills_its_pag
         assert_eq!(found, expected, "{name}={value}");
         assert!(rows < most, "{name}={value}: {rows}");
     }
+}
+
+#[tokio::test]
+async fn rare_words_are_found_in_an_index_and_common_ones_fill_their_page() {
+    let db = with_members().await;
+    let acme = Tenant::new(tenant("acme"), now());
+    for (typed, expected, total) in [("U2999", 1, 1), ("was", 1, 1), ("nobody", 0, 0), ("u", 50, 3000)] {
+        let criteria = vec![UserCriterion::Words(SearchWords::parse(typed))];
+        let query = UserQuery {
+            criteria,
+            order: Some(UserOrder::NameDescending),
+            is_quick: true,
+            ..UserQuery::default()
+        };
+        let find = Box::pin(async {
+            let database = db.database();
+            let mut work = database.begin_in(&tenant("acme"), &life()).await.unwrap();
+            let page = Box::pin(work.user_search().page(&acme, &query, None, 50)).await.unwrap();
+            work.commit().await.unwrap();
+            page.found.len()
+        });
+        let (found, rows) = rows_read_by(&db, find).await;
+        assert_eq!(found, expected, "{typed}");
+        assert!(rows < 1000, "{typed}: {rows}");
+        let database = db.database();
+        let mut work = database.begin_in(&tenant("acme"), &life()).await.unwrap();
+        assert_eq!(work.user_search().count(&acme, &query).await.unwrap(), Some(total), "{typed}");
+        work.commit().await.unwrap();
+    }
+}
+
+/// Turkish has other rules for the case of I. A server without ICU lacks that collation.
+async fn list_collations(db: &TestDb) -> Vec<String> {
+    let statement =
+        "SELECT DISTINCT collname::text FROM pg_collation WHERE collname IN ('C', 'C.utf8', 'tr-x-icu')";
+    sqlx::query_scalar(statement).fetch_all(&mut db.connection().await).await.unwrap()
+}
+
+#[tokio::test]
+async fn every_character_is_folded_alike_in_rust_and_in_sql() {
+    let db = TestDb::new().await;
+    let characters: Vec<String> = ('\u{1}'..='\u{10fff}').map(String::from).collect();
+    let mut texts: Vec<String> =
+        characters.chunks(32).map(|chunk| format!("a{}z", chunk.join("I"))).collect();
+    texts.extend(["", " ", "I-II"].map(String::from));
+    for collation in list_collations(&db).await {
+        let statement = format!(
+            "SELECT original, fold_text(original COLLATE \"{collation}\") FROM unnest($1::text[]) original"
+        );
+        let query = sqlx::query_as(AssertSqlSafe(statement)).bind(&texts);
+        let rows: Vec<(String, String)> = query.fetch_all(&mut db.connection().await).await.unwrap();
+        for (original, folded) in rows {
+            assert_eq!(folded, fold(&original), "{collation}: {original:?}");
+        }
+    }
+}
+
+#[tokio::test]
+async fn random_words_find_the_same_texts_in_rust_and_in_sql() {
+    let db = TestDb::new().await;
+    let mut runner = TestRunner::default();
+    let mut draw = |most: usize| -> Vec<String> {
+        let pattern = format!("([aAáIıİsß1 .'’山田タﾀﾞ\u{301}]|a{{70}}){{0,{most}}}");
+        let strategy = proptest::string::string_regex(&pattern).unwrap();
+        (0..2000).map(|_| strategy.new_tree(&mut runner).unwrap().current()).collect()
+    };
+    let (given, family, typed) = (draw(6), draw(6), draw(3));
+    let words: Vec<SearchWords> = typed.iter().map(|text| SearchWords::parse(text)).collect();
+    let to_query =
+        |words: &SearchWords| words.iter().map(|word| format!("'{word}':*")).collect::<Vec<_>>().join(" & ");
+    let queries: Vec<String> = words.iter().map(to_query).collect();
+    for collation in list_collations(&db).await {
+        let statement = format!(
+            "SELECT CASE WHEN wanted = '' THEN true \
+             ELSE prefix_words('', searchable_words(concat_ws(' ', family, given, family) COLLATE \"{collation}\")) @@ wanted::tsquery END \
+             FROM unnest($1::text[], $2::text[], $3::text[]) WITH ORDINALITY cases (given, family, wanted, place) ORDER BY place"
+        );
+        let query = sqlx::query_scalar(AssertSqlSafe(statement)).bind(&given).bind(&family).bind(&queries);
+        let results: Vec<bool> = query.fetch_all(&mut db.connection().await).await.unwrap();
+        for (case, is_found) in results.into_iter().enumerate() {
+            let texts = [given[case].as_str(), family[case].as_str()];
+            assert_eq!(is_found, words[case].matches(&texts), "{collation}: {:?} in {texts:?}", typed[case]);
+        }
+    }
+}
+
+#[tokio::test]
+async fn the_migration_gives_words_to_the_rows_that_exist() {
+    let db = TestDb::empty().await;
+    let files =
+        sqlx::migrate::Migrator::new(std::path::Path::new("src/store/additive_migrations")).await.unwrap();
+    let before = files.iter().take_while(|migration| migration.description != "create search functions");
+    db.database().migrate_to(&Migrations::with_additive(before.cloned().collect()), drop).await.unwrap();
+    let rows = "INSERT INTO users (tenant, id, email, email_key, family_name, created_at, updated_at) \
+            SELECT 'acme', gen_random_uuid(), n || '@x.example', n || '@x.example', 'Álvarez', now(), now() \
+            FROM generate_series(1, 300) n; \
+        INSERT INTO organizations (tenant, id, slug, name, name_key, is_active, custom, created_at, updated_at) \
+            VALUES ('acme', gen_random_uuid(), 'b', 'Büro', 'büro', true, '{}', now(), now())";
+    execute(&db, rows).await;
+    db.database().migrate().await.unwrap();
+    let count = "SELECT (SELECT count(*) FROM users WHERE name_order = 'alvarez' AND search_words @@ 'acme/alvarez'::tsquery), \
+        (SELECT count(*) FROM organizations WHERE name_order = 'buro' AND search_words @@ 'buro'::tsquery)";
+    let counts: (i64, i64) = sqlx::query_as(count).fetch_one(&mut db.connection().await).await.unwrap();
+    assert_eq!(counts, (300, 1));
 }

@@ -106,6 +106,7 @@ async fn a_request_that_could_change_other_users_than_intended_is_refused() {
         (json!({"action": "disable", "filter": {"domian": "corp.example"}}), "filter.domian: unknown_filter"),
         (json!({"action": "disable", "filter": {"limit": "1"}}), "filter.limit: unknown_filter"),
         (json!({"action": "disable", "filter": {"q": " "}}), "filter.q: empty"),
+        (json!({"action": "disable", "filter": {"search": "@"}}), "filter.search: empty"),
         (json!({"action": "disable", "filter": {}, "group": "finance"}), "group: not_applicable"),
         (json!({"action": "disable", "filter": {}, "expected": 2}), "expected: count_changed"),
         (json!({"action": "add_to_group", "filter": {}}), "group: missing"),

@@ -84,6 +84,29 @@ pub struct UserSummary {
     pub mfa: bool,
     /// Whether the user has an open invitation.
     pub invited: bool,
+    /// The membership by which `member_of` has found the user.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub group: Option<ListedGroupMembership>,
+    /// The membership by which `organization` has found the user.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub organization: Option<ListedOrganizationMembership>,
+}
+
+#[derive(Debug, Serialize, Deserialize, JsonSchema)]
+pub struct ListedGroupMembership {
+    /// When the membership expires.
+    #[schemars(with = "MaybeTimeSchema")]
+    pub expires_at: Option<Timestamp>,
+    /// The sources that map the user into the group, such as `ldap:corp`. Empty if the user was added here.
+    pub sources: Vec<String>,
+}
+
+#[derive(Debug, Serialize, Deserialize, JsonSchema)]
+pub struct ListedOrganizationMembership {
+    /// The roles in the organization.
+    pub roles: Vec<String>,
+    /// The provider, directory or SCIM source that added the member. It is `null` if a user did.
+    pub source: Option<String>,
 }
 
 #[derive(Debug, Serialize, Deserialize, JsonSchema)]

@@ -8,6 +8,7 @@ use hellojohn_domain::organizations::OrganizationRef;
 use schemars::{JsonSchema, json_schema};
 use serde::{Deserialize, Serialize};
 
+use crate::operations::tenants::MAX_SEARCH;
 use crate::parameter::Parameter;
 
 pub(super) const CUSTOM_FILTER: Parameter =
@@ -20,8 +21,12 @@ pub(super) const CUSTOM_FILTER: Parameter =
 #[derive(Debug, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct UserFilter {
-    /// The beginning of an email address, a family name or a given name, or a whole username, in any case. Two words
-    /// are the beginnings of given and family name. There are no wildcards. At most 254 bytes.
+    /// Words of the name, the email address or the username. Each must begin a word, in any order. Case, accents and punctuation do not count.
+    #[schemars(length(max = MAX_SEARCH), extend("example" = "ann"))]
+    pub search: Option<String>,
+    /// The beginning of an email address, a family name or a given name, or a whole username, in any case. That
+    /// includes the attribute `preferred_username`. Two words are the beginnings of given and family name. There are no
+    /// wildcards. At most 254 bytes.
     #[schemars(length(max = 254), extend("example" = "ann"))]
     pub q: Option<String>,
     /// The user with this email address, in any case.
@@ -45,9 +50,18 @@ pub struct UserFilter {
     /// Members of this group, also through a group that includes it.
     #[schemars(length(max = 64), extend("example" = "engineering"))]
     pub group: Option<String>,
+    /// The direct members of this group, or the direct holders of this role.
+    #[schemars(length(max = 64), extend("example" = "engineering"))]
+    pub member_of: Option<String>,
+    /// With `true`, users who have `sys_admin` or a `sys:` role. With `false`, all others.
+    #[schemars(with = "bool", extend("example" = true))]
+    pub administrators: Option<String>,
     /// Members of the organization with this slug or id.
     #[schemars(with = "Option<String>", extend("example" = "globex"))]
     pub organization: Option<OrganizationRef>,
+    /// Users who have this role in `organization`. Without that filter, every organization counts.
+    #[schemars(length(max = 64), extend("example" = "member"))]
+    pub organization_role: Option<String>,
     /// Users who are linked to `ldap:NAME`, `scim:NAME` or `provider:NAME`. `NAME` alone means all three. `local` finds
     /// users without a link.
     #[schemars(pattern("^(((ldap|scim|provider):)?[a-z0-9-]+)?$"), extend("example" = "local"))]
@@ -67,25 +81,38 @@ pub struct UserFilter {
     /// Users whose last login was at this time or later.
     #[schemars(extend("format" = "date-time", "example" = "2027-01-01T00:00:00Z"))]
     pub last_login_after: Option<String>,
+    /// Users who were created before this time (RFC 3339).
+    #[schemars(extend("format" = "date-time", "example" = "2027-02-01T00:00:00Z"))]
+    pub created_before: Option<String>,
+    /// Users who were created before this time (RFC 3339), and have not logged in since.
+    #[schemars(extend("format" = "date-time", "example" = "2027-02-01T00:00:00Z"))]
+    pub inactive_since: Option<String>,
     /// With `true`, users who have a link to choose their first password and never logged in. With `false`, all others.
     #[schemars(with = "bool", extend("example" = false))]
     pub invited: Option<String>,
-    /// Sorts by the time of creation or of the last login. Users who never logged in count as the earliest. Sorting by
-    /// the last login reads all users of the tenant, also with `quick`.
+    /// Sorts by the name, the email address, the time of creation or the last login. The given name comes first, and the
+    /// email address stands in for a missing name. Users who never logged in count as the earliest. Sorting by the last
+    /// login reads all users of the tenant, also with `quick`.
     #[schemars(
         with = "String",
-        extend("enum" = ["created_asc", "created_desc", "last_login_asc", "last_login_desc"], "example" = "created_desc")
+        extend(
+            "enum" = [
+                "name_asc", "name_desc", "email_asc", "email_desc", "created_asc", "created_desc", "last_login_asc",
+                "last_login_desc"
+            ],
+            "example" = "created_desc"
+        )
     )]
     pub sort: Option<String>,
     /// With `true`, the page has the field `total`. With `quick`, it is left out if a filter would have to test more
-    /// than 10,000 users.
+    /// than 10,000 users, or if `search` finds more.
     #[schemars(with = "bool", extend("example" = true))]
     pub total: Option<String>,
     /// With `true`, each account has the field `summary`.
     #[schemars(with = "bool", extend("example" = true))]
     pub summary: Option<String>,
     /// With `true`, the search reads a few thousand rows at most. A page can then be short or empty, and still have a
-    /// `next_cursor`.
+    /// `next_cursor`. With `search`, pages are always complete.
     #[schemars(with = "bool", extend("example" = true))]
     pub quick: Option<String>,
 }

@@ -5,8 +5,8 @@ mod filter;
 mod logins;
 
 pub use self::account::{
-    CustomSchema, Invitation, InvitationLink, NewUser, UserAnswer, UserBody, UserPatch, UserSearchPage,
-    UserSummary,
+    CustomSchema, Invitation, InvitationLink, ListedGroupMembership, ListedOrganizationMembership, NewUser,
+    UserAnswer, UserBody, UserPatch, UserSearchPage, UserSummary,
 };
 use self::filter::CUSTOM_FILTER;
 pub use self::filter::UserFilter;
@@ -33,8 +33,8 @@ const fn item_id(name: &'static str) -> Parameter {
 operations! {
     /// Search the accounts of a tenant
     ///
-    /// Without `sort`, matches of the email address come first, then of the family name, of the given name, and of the
-    /// username. Each account occurs once.
+    /// Without `sort`, the order is by email address. With `q` and without `search`, matches of the email address come
+    /// first, then of the family name, of the given name, and of the username. Each account occurs once.
     SearchUsers() = Get "/v1/admin/users" {
         tag: "users", plane: User, guard: Auth::FIND_USERS,
         parameters: [TENANT_ID, LIMIT, CURSOR, CUSTOM_FILTER],

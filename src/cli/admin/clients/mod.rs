@@ -12,8 +12,8 @@ use std::path::PathBuf;
 use clap::{Args, Subcommand};
 use hellojohn_api::json::is_spelling_of;
 use hellojohn_api::operations::clients::{
-    DeleteClient, DeleteClientQuery, GetClient, ListClients, NewSecret, PutClient, RotateClientSecret,
-    ShownClient,
+    ClientFilter, DeleteClient, DeleteClientQuery, GetClient, ListClients, NewSecret, PutClient,
+    RotateClientSecret, ShownClient,
 };
 use hellojohn_api::operations::scopes::GetScopes;
 use hellojohn_api::operations::tenants::GetTenant;
@@ -95,6 +95,9 @@ pub enum ClientsCommand {
 
 #[derive(Debug, Args)]
 pub struct ListClientsArgs {
+    /// Beginnings of words of the client ID or the name
+    #[arg(long, value_name = "WORDS")]
+    search: Option<String>,
     /// Tenant of the clients
     #[arg(long, value_name = "SLUG", value_parser = Slug::parse)]
     tenant: Slug,
@@ -160,8 +163,9 @@ pub struct RotateSecret {
 impl ClientsCommand {
     pub(super) async fn run(&self, context: &mut CommandContext<'_>) -> Result<ExitKind, CommandError> {
         match self {
-            ClientsCommand::List(ListClientsArgs { tenant, connection }) => {
-                let items = connection.authorised(context).await?.list(ListClients::call(tenant)).await?.json;
+            ClientsCommand::List(ListClientsArgs { search, tenant, connection }) => {
+                let call = ListClients::call(tenant).query(&ClientFilter { q: None, search: search.clone() });
+                let items = connection.authorised(context).await?.list(call).await?.json;
                 let columns = [
                     ("CLIENT", field!(Client.client_id)),
                     ("NAME", field!(Client.name)),

@@ -20,6 +20,7 @@ use hellojohn_service::{Code, Error, WriteCondition, WriteContext};
 
 use super::answer::{AdminAnswer, deletion_answer};
 use super::body::{self, Object};
+use super::filters::parse_search;
 use crate::server::extract::{Caller, Extracted, JsonBody, OptionalJsonBody, Page, PageOf, Query, Segment};
 use crate::server::read_view::{ReadView, set_applied};
 use crate::server::state::AppState;
@@ -57,9 +58,10 @@ async fn list(
     page: Page,
 ) -> ApiResult<AdminAnswer<PageOf<ShownClient>>> {
     let entry = caller.rights.tenant(&view, &slug)?;
-    let q = search_text(search.q)?;
+    let (q, words) = (search_text(search.q)?, parse_search(search.search.as_deref())?);
     let matches = |client: &Client| {
-        client.client_id.as_str().to_lowercase().contains(&q) || client.name.to_lowercase().contains(&q)
+        (client.client_id.as_str().to_lowercase().contains(&q) || client.name.to_lowercase().contains(&q))
+            && words.matches(&[client.name.as_str(), client.client_id.as_str()])
     };
     let after = page.after(ClientId::parse)?;
     let start = after.as_ref().map_or(Bound::Unbounded, Bound::Excluded);

@@ -3,9 +3,11 @@
 use std::collections::BTreeMap;
 use std::fmt::Display;
 
+use hellojohn_api::operations::tenants::MAX_SEARCH;
 use hellojohn_control::Slug;
 use hellojohn_domain::accounts::email::Email;
 use hellojohn_domain::organizations::OrganizationRef;
+use hellojohn_domain::search_text::SearchWords;
 use hellojohn_service::audit::Administrator;
 use hellojohn_service::organizations::OrganizationService;
 use hellojohn_service::{Code, Error};
@@ -13,6 +15,20 @@ use hellojohn_store::pg::users::criteria::UserCriterion;
 
 /// Each one adds a condition to the statement.
 const MAX_CUSTOM_FILTERS: usize = 16;
+
+/// Reads the parameter `search`.
+pub(super) fn parse_search(typed: Option<&str>) -> Result<SearchWords, Error> {
+    let typed = typed.unwrap_or_default();
+    if typed.chars().count() > MAX_SEARCH {
+        return Err(bad(format!("search may have at most {MAX_SEARCH} characters")));
+    }
+    Ok(SearchWords::parse(typed))
+}
+
+/// A parameter that is `true` or `false`. The default is `false`.
+pub(super) fn parse_switch(name: &str, value: Option<String>) -> Result<bool, Error> {
+    Ok(parse_filter(name, value, str::parse::<bool>)?.unwrap_or(false))
+}
 
 pub(super) fn parse_email_filter(value: Option<String>) -> Result<Option<Email>, Error> {
     check_exact_filter("email", value.as_deref())?;

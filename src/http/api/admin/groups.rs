@@ -5,8 +5,8 @@ use axum::extract::State;
 use axum::http::StatusCode;
 use axum::response::Response;
 use hellojohn_api::operations::groups::{
-    ChangeGroupMembers, DeleteGroup, GetGroup, GroupMember, GroupMemberChange, GroupRename, ListGroupMembers,
-    ListGroups, NamedGroup, PutGroup, RenameGroup,
+    ChangeGroupMembers, DeleteGroup, GetGroup, GroupFilter, GroupMember, GroupMemberChange, GroupRename,
+    ListGroupMembers, ListGroups, NamedGroup, PutGroup, RenameGroup,
 };
 use hellojohn_control::Slug;
 use hellojohn_control::documents::{Patch, Tenant, source_name};
@@ -20,7 +20,8 @@ use hellojohn_store::pg::roles::holders::RoleHolder;
 
 use super::answer::{AdminAnswer, deletion_answer};
 use super::body::{self, Object};
-use crate::server::extract::{Caller, Extracted, JsonBody, Page, PageOf, PathParam, Segment};
+use super::filters::parse_search;
+use crate::server::extract::{Caller, Extracted, JsonBody, Page, PageOf, PathParam, Query, Segment};
 use crate::server::read_view::ReadView;
 use crate::server::state::AppState;
 use crate::{ApiResult, Surface};
@@ -55,11 +56,16 @@ async fn list(
     ReadView(view): ReadView,
     Caller(caller): Caller,
     Segment(slug): Segment<Slug>,
+    Query(filter): Query<GroupFilter>,
     page: Page,
 ) -> ApiResult<AdminAnswer<PageOf<NamedGroup>>> {
     let groups = &caller.rights.tenant(&view, &slug)?.tenant.settings.groups;
     let after = page.after(Role::parse)?.map(String::from).unwrap_or_default();
-    let found = groups.iter().filter(|(name, _)| **name > after).take(page.limit + 1);
+    let words = parse_search(filter.search.as_deref())?;
+    let found = groups
+        .iter()
+        .filter(|(name, _)| **name > after && words.matches(&[name.as_str()]))
+        .take(page.limit + 1);
     let items = found.map(|(name, group)| NamedGroup { name: name.clone(), group: group.clone() }).collect();
     Ok(AdminAnswer::list(view.applied_index(), page.answer(items, |item: &NamedGroup| &item.name)))
 }

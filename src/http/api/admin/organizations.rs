@@ -9,16 +9,20 @@ use hellojohn_api::operations::organizations::{
     OrganizationMemberBody, OrganizationMemberChange, OrganizationMemberSearch, OrganizationPatch,
     OrganizationSearch, PutOrganizationMember, RemoveOrganizationMember, UserOrganization,
 };
+use hellojohn_api::page::CountedPage;
 use hellojohn_control::Slug;
 use hellojohn_domain::accounts::user::UserId;
 use hellojohn_domain::organizations::OrganizationRef;
 use hellojohn_domain::values::pasted;
 use hellojohn_service::audit::Administrator;
-use hellojohn_service::organizations::OrganizationService;
-use hellojohn_store::pg::organizations::OrganizationQuery;
+use hellojohn_service::organizations::{FoundPage, OrganizationService};
+use hellojohn_store::pg::organizations::list::{OrganizationOrder, OrganizationQuery};
 use hellojohn_store::pg::organizations::members::OrganizationMemberQuery;
+use hellojohn_store::pg::users::sorting::UserOrder;
 
-use super::filters::{check_exact_filter, parse_email_filter, read_custom_filters};
+use super::filters::{
+    check_exact_filter, parse_email_filter, parse_filter, parse_search, parse_switch, read_custom_filters,
+};
 use crate::server::extract::{Extracted, JsonBody, Page, PageOf, Query, QueryTenant, Segment};
 use crate::server::state::AppState;
 use crate::{ApiResult, Surface};
@@ -44,16 +48,25 @@ async fn list(
     Query(search): Query<OrganizationSearch>,
     RawQuery(raw_query): RawQuery,
     page: Page,
-) -> ApiResult<Json<PageOf<OrganizationBody>>> {
-    let after = page.after(Slug::parse)?;
+) -> ApiResult<Json<CountedPage<OrganizationBody>>> {
+    let after = page.after(str::parse)?;
     let search = OrganizationQuery {
         text: search_text(search.q.as_deref()),
+        words: parse_search(search.search.as_deref())?,
         slug: search.slug,
         custom: read_custom_filters(raw_query.as_deref().unwrap_or_default())?,
+        order: parse_filter("sort", search.sort, str::parse::<OrganizationOrder>)?,
+        has_total: parse_switch("total", search.total)?,
+        has_member_counts: parse_switch("summary", search.summary)?,
     };
     let found =
-        organizations.list_organizations(&by, &tenant, &search, after.as_ref(), page.limit + 1).await?;
-    Ok(Json(page.answer(found, |item| item.slug.as_str())))
+        Box::pin(organizations.list_organizations(&by, &tenant, &search, after.as_ref(), page.limit)).await?;
+    Ok(answer_found(found))
+}
+
+pub(crate) fn answer_found<T>(found: FoundPage<T, impl ToString>) -> Json<CountedPage<T>> {
+    let FoundPage { items, next, total } = found;
+    Json(CountedPage { items, next_cursor: next.map(|place| Page::cursor_after(&place.to_string())), total })
 }
 
 /// PostgreSQL refuses a text with NUL.
@@ -105,7 +118,16 @@ pub(crate) fn parse_member_search(search: OrganizationMemberSearch) -> ApiResult
         text: search_text(search.q.as_deref()),
         email: parse_email_filter(search.email)?,
         role: search.role.map(|role| pasted::trim(&role).to_ascii_lowercase()),
+        words: parse_search(search.search.as_deref())?,
+        order: parse_filter("sort", search.sort, parse_member_order)?,
+        has_total: parse_switch("total", search.total)?,
     })
+}
+
+/// Owners must not learn from the order when their members have logged in.
+fn parse_member_order(text: &str) -> Result<UserOrder, &'static str> {
+    let order = text.parse::<UserOrder>().ok().filter(|order| order.is_alphabetical());
+    order.ok_or("must be name_asc, name_desc, email_asc or email_desc")
 }
 
 async fn members(
@@ -115,12 +137,12 @@ async fn members(
     Segment(named): Segment<OrganizationRef>,
     Query(search): Query<OrganizationMemberSearch>,
     page: Page,
-) -> ApiResult<Json<PageOf<OrganizationMemberBody>>> {
+) -> ApiResult<Json<CountedPage<OrganizationMemberBody>>> {
     let after = page.after(str::parse)?;
     let search = parse_member_search(search)?;
     let found =
-        organizations.list_organization_members(&by, &tenant, &named, &search, after, page.limit + 1).await?;
-    Ok(Json(page.answer(found, |item| item.user_id.as_str())))
+        organizations.list_organization_members(&by, &tenant, &named, &search, after.as_ref(), page.limit);
+    Ok(answer_found(Box::pin(found).await?))
 }
 
 async fn get_member(

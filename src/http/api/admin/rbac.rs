@@ -12,6 +12,7 @@ use hellojohn_domain::roles::role::Role;
 use hellojohn_service::audit::Administrator;
 use hellojohn_service::roles::{AdditionTerms, NameChanges, RoleService};
 
+use super::filters::parse_search;
 use super::tenant_or_own::TenantOrOwn;
 use crate::server::extract::{Extracted, JsonBody, Page, PageOf, Query, Segment};
 use crate::server::state::AppState;
@@ -34,9 +35,9 @@ async fn list_roles(
     Query(query): Query<RoleListQuery>,
     page: Page,
 ) -> ApiResult<Json<PageOf<CountedRole>>> {
-    let found = roles
-        .list_roles(&by, &tenant, page.after(Role::parse)?.as_ref(), page.limit + 1, query.count_up_to)
-        .await?;
+    let (words, after) = (parse_search(query.search.as_deref())?, page.after(Role::parse)?);
+    let found =
+        roles.list_roles(&by, &tenant, &words, after.as_ref(), page.limit + 1, query.count_up_to).await?;
     Ok(Json(page.answer(found, |role| &role.name)))
 }
 

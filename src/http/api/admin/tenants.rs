@@ -17,6 +17,7 @@ use hellojohn_service::user_store::UserStores;
 use super::answer::{AdminAnswer, deletion_answer};
 use super::body::{self, Object};
 use super::clients::search_text;
+use super::filters::parse_search;
 use crate::server::extract::{Caller, Extracted, JsonBody, Page, PageOf, Query, Segment};
 use crate::server::read_view::ReadView;
 use crate::server::state::AppState;
@@ -39,9 +40,12 @@ async fn list(
 ) -> ApiResult<AdminAnswer<PageOf<ShownTenant>>> {
     let after = page.after(Slug::parse)?;
     let (own, q) = (caller.rights.own_tenant(), search_text(filter.q)?);
+    let words = parse_search(filter.search.as_deref())?;
     let is_shown = |entry: &&Arc<TenantEntry>| {
         let (slug, name) = (&entry.tenant.slug, &entry.tenant.name);
-        own.is_none_or(|own| own == slug) && (slug.as_str().contains(&q) || name.to_lowercase().contains(&q))
+        own.is_none_or(|own| own == slug)
+            && (slug.as_str().contains(&q) || name.to_lowercase().contains(&q))
+            && words.matches(&[name.as_str(), slug.as_str()])
     };
     let found = view.tenants_after(after.as_ref()).filter(is_shown).take(page.limit + 1);
     let items: Vec<ShownTenant> = found.map(|entry| ShownTenant(Arc::clone(&entry.tenant))).collect();

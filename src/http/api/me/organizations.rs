@@ -14,6 +14,7 @@ use hellojohn_api::operations::own_organizations::{
     OwnOrganizationName, RemoveMyOrganizationMember, RenameMyOrganization, SetMyOrganizationMemberRoles,
     WithdrawMyOrganizationInvitation,
 };
+use hellojohn_api::page::CountedPage;
 use hellojohn_control::Slug;
 use hellojohn_domain::accounts::email::Email;
 use hellojohn_domain::accounts::user::UserId;
@@ -21,7 +22,7 @@ use hellojohn_domain::organizations::OrganizationRef;
 use hellojohn_service::audit::Requester;
 use hellojohn_service::organizations::{InvitationId, OrganizationManager, OrganizationService};
 
-use crate::api::admin::organizations::parse_member_search;
+use crate::api::admin::organizations::{answer_found, parse_member_search};
 use crate::server::extract::{Caller, Extracted, JsonBody, Page, Query, Segment};
 use crate::server::state::AppState;
 use crate::{ApiResult, Surface};
@@ -95,12 +96,12 @@ async fn members(
     Segment(named): Segment<OrganizationRef>,
     Query(search): Query<OrganizationMemberSearch>,
     page: Page,
-) -> ApiResult<Json<PageOf<OrganizationMemberBody>>> {
+) -> ApiResult<Json<CountedPage<OrganizationMemberBody>>> {
     let after = page.after(str::parse)?;
     let search = parse_member_search(search)?;
     let session = organizations.member_session_of_token(&requester, &principal).await?;
-    let found = organizations.list_members_as_user(&session, &named, &search, after, page.limit + 1).await?;
-    Ok(Json(page.answer(found, |item| item.user_id.as_str())))
+    let found = organizations.list_members_as_user(&session, &named, &search, after.as_ref(), page.limit);
+    Ok(answer_found(Box::pin(found).await?))
 }
 
 async fn set_roles(

@@ -13,10 +13,12 @@ use hellojohn_service::audit::Requester;
 use hellojohn_service::console::granted_setup_link;
 use hellojohn_service::oauth::Params;
 use hellojohn_service::organizations::{
-    InvitationId, MemberSession, OrganizationManager, organization_settings,
+    FoundPage, InvitationId, MemberSession, OrganizationManager, organization_settings,
 };
 use hellojohn_service::{Code, Error, Payload, Result};
+use hellojohn_store::pg::organizations::member_list::MemberCursor;
 use hellojohn_store::pg::organizations::members::OrganizationMemberQuery;
+use hellojohn_store::pg::users::sorting::UserOrder;
 use hellojohn_texts::day;
 use minijinja::{Value, context};
 use serde::Deserialize;
@@ -47,8 +49,9 @@ pub(super) async fn show(
     Query(query): Query<ManagedOrganizationQuery>,
 ) -> ApiResult<Response> {
     let session = state.organizations.member_session_of_browser(&requester, &page.login)?;
-    let after = query.after.and_then(|id| id.parse().ok());
-    let values = Box::pin(values(&state, &page, &session, query.organization.as_deref(), after)).await?;
+    let after = query.after.and_then(|place| place.parse().ok());
+    let values =
+        Box::pin(values(&state, &page, &session, query.organization.as_deref(), after.as_ref())).await?;
     Ok(page.show(PAGE, values)?)
 }
 
@@ -206,7 +209,7 @@ async fn values(
     page: &AccountPage,
     session: &MemberSession,
     wanted: Option<&str>,
-    after: Option<UserId>,
+    after: Option<&MemberCursor>,
 ) -> Result<Value> {
     let settings = organization_settings(page.tenant.document())?;
     let own = state.organizations.list_own_organizations(session, None, MAX_LIMIT).await?;
@@ -248,21 +251,23 @@ async fn managed_values(
     page: &AccountPage,
     session: &MemberSession,
     organization: &OwnOrganization,
-    after: Option<UserId>,
+    after: Option<&MemberCursor>,
 ) -> Result<Value> {
     let (named, owner) = (OrganizationRef::Id(organization.id), OrganizationManager::Owner(session));
     let (settings, own) = (organization_settings(page.tenant.document())?, &organization.roles);
     let (manages, is_owner) =
         (settings.manages_members(own), own.iter().any(|role| role == OrganizationSettings::OWNER));
-    let all = OrganizationMemberQuery::default();
-    let mut members =
-        state.organizations.list_members_as_user(session, &named, &all, after, MEMBERS_PER_PAGE + 1).await?;
-    let more = (members.len() > MEMBERS_PER_PAGE).then(|| {
-        let last = &members[MEMBERS_PER_PAGE - 1].user_id;
-        format!("{}&after={last}", link_to_organization(page, &organization.slug))
+    let all = OrganizationMemberQuery {
+        order: Some(UserOrder::EmailAscending),
+        ..OrganizationMemberQuery::default()
+    };
+    let FoundPage { items: members, next, .. } =
+        Box::pin(state.organizations.list_members_as_user(session, &named, &all, after, MEMBERS_PER_PAGE))
+            .await?;
+    let more = next.map(|place| {
+        let place: String = url::form_urlencoded::byte_serialize(place.to_string().as_bytes()).collect();
+        format!("{}&after={place}", link_to_organization(page, &organization.slug))
     });
-    members.truncate(MEMBERS_PER_PAGE);
-    members.sort_by_cached_key(|member| member.email.to_lowercase());
     let invitations = if manages {
         state.organizations.list_organization_invitations(owner, &named, None, MAX_LIMIT).await?
     } else {

@@ -59,6 +59,11 @@ impl Page {
         self.after.as_deref().map(parse).transpose().map_err(|_| bad_cursor())
     }
 
+    /// The cursor for the page after the item with this key.
+    pub fn cursor_after(key: &str) -> String {
+        encode(key)
+    }
+
     /// Makes the answer from up to `limit + 1` items. The additional item shows that there is a next page.
     pub fn answer<T>(&self, mut items: Vec<T>, key: impl Fn(&T) -> &str) -> PageOf<T> {
         let more = items.len() > self.limit;

@@ -9,6 +9,7 @@ use hellojohn_domain::accounts::user::{User, UserId, name_key};
 use hellojohn_domain::organizations::{
     Organization, OrganizationId, OrganizationMember, OrganizationMembership, OrganizationRef,
 };
+use hellojohn_domain::search_text::SearchWords;
 use sqlx::postgres::PgRow;
 use sqlx::types::Json;
 use sqlx::{FromRow, Row as _, query, query_as, query_scalar};
@@ -20,6 +21,7 @@ use crate::pg::accounts::users::user_columns;
 use crate::pg::rows::{DomainRow, moment, to_db};
 use crate::pg::sessions::live_logins::AccountWithLinks;
 use crate::pg::statement::statement;
+use crate::pg::users::sorting::UserOrder;
 
 /// The columns of `organization_members m`.
 macro_rules! member_columns {
@@ -28,6 +30,7 @@ macro_rules! member_columns {
          m.created_at AS m_created_at, COALESCE(m.role_sources, '{}') AS m_role_sources"
     };
 }
+pub(super) use member_columns;
 
 impl DomainRow for OrganizationMember {
     fn read(row: &PgRow) -> sqlx::Result<Self> {
@@ -56,6 +59,11 @@ pub struct OrganizationMemberQuery {
     pub email: Option<Email>,
     /// A stored role in the organization.
     pub role: Option<String>,
+    /// Words of the name or the email address.
+    pub words: SearchWords,
+    /// Without one, the order is by name if there are words, and else by id.
+    pub order: Option<UserOrder>,
+    pub has_total: bool,
 }
 
 /// A member with the account.
@@ -218,7 +226,7 @@ impl OrganizationRows<'_> {
         self.search_members(organization, &OrganizationMemberQuery::default(), after, limit).await
     }
 
-    /// The next members by id, of those that match the search.
+    /// The next members by id, of those that match the text, the email address and the role.
     pub async fn search_members(
         &mut self,
         organization: OrganizationId,

@@ -6,17 +6,15 @@
 
 pub mod invitations;
 mod keys;
+pub mod list;
 mod login_rules;
+pub mod member_list;
 pub mod members;
 mod ownerships;
 mod portions;
 
-use std::collections::BTreeMap;
-
-use hellojohn_control::Slug;
 use hellojohn_domain::accounts::user::name_key;
 use hellojohn_domain::organizations::{Organization, OrganizationId, OrganizationRef, OrganizationStatus};
-use serde_json::{Value, json};
 use sqlx::postgres::PgRow;
 use sqlx::types::Json;
 use sqlx::{FromRow, Row as _, query, query_as};
@@ -29,16 +27,6 @@ use crate::unit_of_work::UnitOfWork;
 /// The organizations of the unit of work's tenant, and their members.
 #[derive(Debug)]
 pub struct OrganizationRows<'a>(pub(crate) &'a mut UnitOfWork);
-
-/// A search for organizations. They must meet all of its parts.
-#[derive(Debug)]
-pub struct OrganizationQuery {
-    /// A part of the slug or the name.
-    pub text: String,
-    pub slug: Option<Slug>,
-    /// Custom values by name. Numbers and booleans are compared as texts.
-    pub custom: BTreeMap<String, String>,
-}
 
 /// The columns of `organizations o`. `custom` can take 16 KiB, but a row from which claims are made needs it.
 macro_rules! organization_columns {
@@ -109,13 +97,6 @@ const LOCK_BY_SLUG: &str = select!("o.slug = $2 FOR NO KEY UPDATE");
 // These two wait for each other. A login does not wait for other changes of the organization or of its members.
 const BEGIN_LOGIN: &str = "SELECT FROM organizations WHERE tenant = $1 AND id = $2 FOR KEY SHARE";
 const AWAIT_LOGINS: &str = "SELECT FROM organizations WHERE tenant = $1 AND id = $2 FOR UPDATE";
-// `$6` finds the first custom value in the index. `$7` and `$8` compare all of them.
-const PAGE: &str = select!(
-    "o.slug > $2 AND (strpos(o.slug, $3) > 0 OR strpos(o.name_key, $3) > 0) AND ($5::text IS NULL OR o.slug = $5) \
-     AND ($6::jsonb[] IS NULL OR (o.custom @> ANY($6) AND NOT EXISTS (\
-     SELECT FROM unnest($7::text[], $8::text[]) wanted(name, value) \
-     WHERE o.custom ->> wanted.name IS DISTINCT FROM wanted.value))) ORDER BY o.slug LIMIT $4"
-);
 
 const INSERT: &str = "INSERT INTO organizations (tenant, id, name, name_key, is_active, require, custom, updated_at, \
     created_at, slug, is_suspended) VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $8, $9, $10) ON CONFLICT DO NOTHING";
@@ -128,12 +109,6 @@ const MARK_DELETED: &str = "UPDATE organizations SET is_deleted = true, is_activ
     slug = 'deleted-' || replace(id::text, '-', '') \
     WHERE tenant = $1 AND id = $2 RETURNING set_config('hellojohn.marked_in_portions', id::text, true)";
 const DELETE: &str = "DELETE FROM organizations WHERE tenant = $1 AND id = $2 AND is_deleted";
-
-/// The ways in which `custom` can hold a value that a query gives as a text.
-fn stored_forms(name: &str, text: &str) -> Vec<Json<Value>> {
-    let typed = text.parse::<Value>().ok().filter(|value| value.is_number() || value.is_boolean());
-    typed.into_iter().chain([Value::from(text)]).map(|value| Json(json!({ name: value }))).collect()
-}
 
 impl OrganizationRows<'_> {
     /// The organization with this id or slug.
@@ -177,29 +152,6 @@ impl OrganizationRows<'_> {
             )?,
         };
         Ok(found.map(|row| row.0))
-    }
-
-    /// The next organizations by slug, of those that match the search.
-    pub async fn page(
-        &mut self,
-        search: &OrganizationQuery,
-        after: Option<&Slug>,
-        limit: usize,
-    ) -> Result<Vec<Organization>, StoreError> {
-        let (after, limit) = (after.map_or("", Slug::as_str), i64::try_from(limit).unwrap_or(i64::MAX));
-        let OrganizationQuery { text, slug, custom } = search;
-        let forms = custom.first_key_value().map(|(name, value)| stored_forms(name, value));
-        let (names, values): (Vec<&str>, Vec<&str>) =
-            custom.iter().map(|(name, value)| (name.as_str(), value.as_str())).unzip();
-        // It is planned each time, so that PostgreSQL drops the conditions without a value.
-        let rows: Vec<OfDomain<Organization>> = statement!(
-            self.0,
-            "organizations.page",
-            query_as(PAGE).persistent(false),
-            [after, name_key(text), limit, slug.as_ref().map(Slug::as_str), forms, names, values],
-            fetch_all
-        )?;
-        Ok(rows.into_iter().map(|row| row.0).collect())
     }
 
     /// Stores a new organization. False if its slug is taken. Call it before an account is locked.

@@ -2,6 +2,7 @@
 
 use hellojohn_control::Timestamp;
 use hellojohn_domain::accounts::user::{User, UserId};
+use hellojohn_domain::search_text::SearchWords;
 use sqlx::postgres::PgRow;
 use sqlx::{FromRow, Row as _, query, query_as, query_scalar};
 use uuid::Uuid;
@@ -10,6 +11,7 @@ use super::Roles;
 use crate::error::StoreError;
 use crate::pg::accounts::users::user_columns;
 use crate::pg::rows::{DomainRow as _, optional_moment, to_db};
+use crate::pg::search_words::plain_query;
 use crate::pg::statement::statement;
 
 /// A user for whom a role is stored.
@@ -46,11 +48,13 @@ const PAGE: &str = concat!(
 const COUNTS: &str = "WITH RECURSIVE held AS ( \
         SELECT min(role) AS role FROM user_roles WHERE tenant = $1 AND role > $2 \
         UNION ALL SELECT (SELECT min(role) FROM user_roles WHERE tenant = $1 AND role > held.role) FROM held WHERE role IS NOT NULL), \
-    names AS ((SELECT role FROM held WHERE role <> ALL($4) LIMIT $5) UNION SELECT unnest($3::text[]) \
+    names AS ((SELECT role FROM held WHERE role <> ALL($4) \
+        AND ($8::text IS NULL OR prefix_words('', searchable_words(role)) @@ $8::tsquery) LIMIT $5) UNION SELECT unnest($3::text[]) \
         UNION SELECT role FROM role_permissions WHERE tenant = $1) \
     SELECT role, (SELECT count(*) FROM (SELECT 1 FROM live_roles($7) r \
         WHERE r.tenant = $1 AND r.role BETWEEN page.role AND page.role ORDER BY r.role LIMIT $6) holders) \
-    FROM (SELECT role FROM names WHERE role > $2 AND role <> ALL($4) ORDER BY role LIMIT $5) page ORDER BY role";
+    FROM (SELECT role FROM names WHERE role > $2 AND role <> ALL($4) \
+        AND ($8::text IS NULL OR prefix_words('', searchable_words(role)) @@ $8::tsquery) ORDER BY role LIMIT $5) page ORDER BY role";
 
 const GRANT: &str = "INSERT INTO user_roles (tenant, user_id, role, granted_at) \
     SELECT $1, id, role, $4 FROM users, unnest($3::text[]) AS role WHERE tenant = $1 AND id = ANY($2) ON CONFLICT DO NOTHING";
@@ -102,6 +106,7 @@ impl Roles<'_> {
     pub async fn count_holders(
         &mut self,
         [declared, deleted]: [&[&str]; 2],
+        words: &SearchWords,
         after: &str,
         limit: usize,
         count_up_to: Option<u32>,
@@ -111,7 +116,7 @@ impl Roles<'_> {
             self.0,
             "roles.count_holders",
             query_as(COUNTS),
-            [after, declared, deleted, limit, count_up_to.map(i64::from), now],
+            [after, declared, deleted, limit, count_up_to.map(i64::from), now, plain_query(words)],
             fetch_all
         )
     }

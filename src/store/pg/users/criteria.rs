@@ -3,24 +3,38 @@
 //! A filtered statement gets a common table expression named `users`, which hides the table. PostgreSQL inlines it, so it can
 //! begin at the index of the search or at that of a filter. A search without filters keeps its statement.
 
-use hellojohn_control::Timestamp;
 use hellojohn_control::documents::{SourceKind, Tenant};
+use hellojohn_control::{Slug, Timestamp};
 use hellojohn_domain::accounts::email::Email;
+use hellojohn_domain::accounts::user::name_key;
 use hellojohn_domain::accounts::user_origin::UserOrigin;
 use hellojohn_domain::organizations::OrganizationId;
-use hellojohn_domain::roles::held_roles::roles_that_give;
+use hellojohn_domain::roles::held_roles::{roles_that_give, stored_names};
 use hellojohn_domain::roles::role::Role;
+use hellojohn_domain::search_text::SearchWords;
 use sqlx::postgres::{PgArguments, PgRow};
 use sqlx::query::QueryAs;
 use sqlx::{AssertSqlSafe, FromRow, Postgres};
 
-use super::reach::{QUICK_ROWS, SearchReach};
+use super::reach::SearchReach;
+use crate::pg::accounts::users::user_columns;
 use crate::pg::factors::tables::all_factors;
 use crate::pg::rows::to_db;
+use crate::pg::search_words::{shown_user_query, user_query};
+
+/// `sys:admin`, and the name of each `TenantRole`. A range of the index would depend on the collation.
+pub(super) const ADMINISTRATOR_ROLES: [&str; 5] =
+    [Role::ADMIN, "sys:tenant-admin", "sys:tenant-users", "sys:tenant-support", "sys:tenant-auditor"];
 
 /// A condition that an account must meet.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum UserCriterion {
+    /// Each begins a word of the name, the email address or a username. There must be at least one.
+    Words(SearchWords),
+    /// The same without usernames, which the members of an organization do not see.
+    ShownWords(SearchWords),
+    /// A part of the email address or the name, in any case.
+    Contains(String),
     Email(Email),
     /// The part of the address after the `@`, as in [`Email::key`].
     Domain(String),
@@ -35,8 +49,14 @@ pub enum UserCriterion {
     Role(Role),
     /// The same, and the role is a group.
     Group(Role),
+    /// It holds the group or role directly.
+    MemberOf(Role),
+    /// Whether it has `sys_admin` or a `sys:` role.
+    Administrator(bool),
     /// It is a member of the organization.
     Organization(OrganizationId),
+    /// It has the role in the organization that another criterion names, or else in any.
+    OrganizationRole(String),
     /// It is linked to no source.
     Local,
     /// It is linked to the source with this name.
@@ -54,11 +74,20 @@ pub enum UserCriterion {
     LastLoginBefore(Timestamp),
     /// Includes the time itself.
     LastLoginAfter(Timestamp),
+    CreatedBefore(Timestamp),
+    /// It was created before this time, and has not logged in since.
+    InactiveSince(Timestamp),
 }
 
 // `?` stands for the criterion's parameter, `@` for the time, and `~` for the end of a subquery.
-const HOLDS: &str =
-    "EXISTS (SELECT 1 FROM live_roles(@) r WHERE r.tenant = $1 AND r.user_id = u.id AND r.role = ANY(?)~)";
+macro_rules! holds {
+    () => {
+        "EXISTS (SELECT 1 FROM live_roles(@) r WHERE r.tenant = $1 AND r.user_id = u.id AND r.role = ANY(?)~)"
+    };
+}
+const HAS_ORGANIZATION_ROLE: &str = "EXISTS (SELECT 1 FROM organization_members m WHERE m.tenant = $1 AND m.user_id = u.id \
+    AND (?)[2] = ANY(m.roles) AND (m.organization_id = nullif((?)[1], '')::uuid OR (?)[1] = '' \
+    AND NOT (SELECT o.is_deleted FROM organizations o WHERE o.tenant = $1 AND o.id = m.organization_id))~)";
 const OF_ORGANIZATION: &str = "EXISTS (SELECT 1 FROM organization_members m \
     WHERE m.tenant = $1 AND m.organization_id = ? AND m.user_id = u.id~)";
 const LOCAL: &str = "u.directory IS NULL \
@@ -90,7 +119,36 @@ macro_rules! has_factor {
     };
 }
 
+/// The organization's id or an empty text, and then the role. A role that the tenant has removed is left out.
+pub(super) fn organization_role_values(
+    tenant: &Tenant,
+    criteria: &[UserCriterion],
+    role: &str,
+) -> Vec<String> {
+    let id = criteria.iter().find_map(|criterion| match criterion {
+        UserCriterion::Organization(id) => Some(id.0.to_string()),
+        _ => None,
+    });
+    let mut values = vec![id.unwrap_or_default()];
+    if tenant.settings.organizations.as_ref().is_some_and(|settings| settings.has_role(role)) {
+        values.push(role.to_owned());
+    }
+    values
+}
+
 impl UserCriterion {
+    pub(super) fn has_words(&self) -> bool {
+        matches!(self, Self::Words(_) | Self::ShownWords(_))
+    }
+
+    pub(super) fn words_query(&self, tenant: &Slug) -> Option<String> {
+        match self {
+            Self::Words(words) => Some(user_query(tenant, words)),
+            Self::ShownWords(words) => Some(shown_user_query(tenant, words)),
+            _ => None,
+        }
+    }
+
     /// Whether an index has its matches in the order of their addresses, so that a quick search reads only those.
     pub(super) fn has_ordered_index(&self) -> bool {
         matches!(self, Self::Domain(_))
@@ -98,14 +156,20 @@ impl UserCriterion {
 
     pub(crate) fn condition(&self) -> &'static str {
         match self {
+            // Unlike its operator, this function uses no index. `SearchReach` decides about that.
+            Self::Words(_) | Self::ShownWords(_) => "ts_match_vq(u.search_words, ?::tsquery)",
+            Self::Contains(_) => "strpos(lower(concat_ws(' ', u.email, u.given_name, u.family_name)), ?) > 0",
             // The collation is that of the indexes.
             Self::Email(_) => "u.email_key COLLATE \"C\" = ?",
             // `chr(64)` is the at sign, which has another meaning here.
             Self::Domain(_) => "split_part(u.email_key, chr(64), 2) = ?",
             Self::Username(_) => "u.username COLLATE \"C\" = ?",
             Self::Custom { .. } => "u.custom ->> (?)[1] = (?)[2]",
-            Self::Role(_) | Self::Group(_) => HOLDS,
+            Self::Role(_) | Self::Group(_) | Self::MemberOf(_) => holds!(),
+            Self::Administrator(true) => concat!("(u.sys_admin OR ", holds!(), ")"),
+            Self::Administrator(false) => concat!("NOT u.sys_admin AND NOT ", holds!()),
             Self::Organization(_) => OF_ORGANIZATION,
+            Self::OrganizationRole(_) => HAS_ORGANIZATION_ROLE,
             Self::Local => LOCAL,
             Self::Source(SourceKind::Provider, _) => OF_PROVIDER,
             Self::Source(SourceKind::Directory, _) => "u.directory = ?",
@@ -119,6 +183,8 @@ impl UserCriterion {
             Self::MemberOfUnknownOrigin => MEMBER_OF_UNKNOWN_ORIGIN,
             Self::LastLoginBefore(_) => "(u.last_login_at IS NULL OR u.last_login_at < ?)",
             Self::LastLoginAfter(_) => "u.last_login_at >= ?",
+            Self::CreatedBefore(_) => "u.created_at < ?",
+            Self::InactiveSince(_) => "u.created_at < ? AND (u.last_login_at IS NULL OR u.last_login_at < ?)",
         }
     }
 }
@@ -145,18 +211,26 @@ impl<'a> SearchFilters<'a> {
         }
         let mut last = (1..u8::MAX).take_while(|number| statement.contains(&format!("${number}"))).count();
         let (mut indexed, mut conditions) = (vec!["true".to_owned()], vec!["true".to_owned()]);
+        let mut table = "users".to_owned();
         for criterion in self.criteria {
             let condition = criterion.condition();
             last += usize::from(condition.contains('?'));
+            if criterion.has_words() && matches!(self.reach, SearchReach::Words) {
+                // The words name the tenant. `OFFSET 0` hides the other indexes, whatever the statistics say.
+                table = format!("(SELECT * FROM {table} u WHERE search_words @@ ${last}::tsquery OFFSET 0)");
+                continue;
+            }
             let list = if criterion.has_ordered_index() { &mut indexed } else { &mut conditions };
             list.push(condition.replace('?', &format!("${last}")));
         }
         let indexed = indexed.join(" AND ");
         // `OFFSET 0` keeps PostgreSQL from reading a whole table to answer for a few accounts.
-        let fence = if matches!(self.reach, SearchReach::All) { "" } else { " OFFSET 0" };
+        let fence =
+            if matches!(self.reach, SearchReach::All | SearchReach::Words) { "" } else { " OFFSET 0" };
         let conditions =
             conditions.join(" AND ").replace('~', fence).replace('@', &format!("'{}'", self.now));
-        let narrowed = match (self.reach, statement.strip_suffix("LIMIT $6")) {
+        let walk = statement.strip_prefix("SELECT ").and_then(|rest| rest.strip_suffix("LIMIT $6"));
+        let narrowed = match (self.reach, walk) {
             // With `id = ANY`, stale statistics lead to a scan of the tenant.
             (SearchReach::Among(_), _) => format!(
                 "WITH users AS MATERIALIZED (SELECT u.* FROM (SELECT DISTINCT unnest(${}::uuid[])) among (wanted), \
@@ -164,13 +238,15 @@ impl<'a> SearchFilters<'a> {
                  WHERE {indexed} AND {conditions}) {statement}",
                 last + 1
             ),
-            (SearchReach::Window, Some(walk)) => format!(
+            (SearchReach::Window(rows), Some(walk)) => format!(
                 "WITH users AS NOT MATERIALIZED (SELECT * FROM users u WHERE {indexed}) \
-                 SELECT * FROM (SELECT u.*, ({conditions}) IS TRUE AS is_match, row_number() OVER (ROWS UNBOUNDED PRECEDING) = {QUICK_ROWS} AS is_last \
-                 FROM ({walk} LIMIT {QUICK_ROWS}) u) u WHERE is_match OR is_last LIMIT $6"
+                 SELECT place, {}, is_match, is_last FROM (SELECT u.*, ({conditions}) IS TRUE AS is_match, \
+                 row_number() OVER (ROWS UNBOUNDED PRECEDING) = {rows} AS is_last \
+                 FROM (SELECT search_words, {walk} LIMIT {rows}) u) u WHERE is_match OR is_last LIMIT $6",
+                user_columns!()
             ),
             _ => format!(
-                "WITH users AS NOT MATERIALIZED (SELECT * FROM users u WHERE {indexed} AND {conditions}) {statement}"
+                "WITH users AS NOT MATERIALIZED (SELECT * FROM {table} u WHERE {indexed} AND {conditions}) {statement}"
             ),
         };
         // It is planned each time, because a small group needs another plan than a large one.
@@ -180,6 +256,10 @@ impl<'a> SearchFilters<'a> {
     pub(super) fn bind_to<Row>(self, query: SearchStatement<'a, Row>) -> SearchStatement<'a, Row> {
         let Self { tenant, criteria, reach, .. } = self;
         let query = criteria.iter().fold(query, |query, criterion| match criterion {
+            UserCriterion::Words(_) | UserCriterion::ShownWords(_) => {
+                query.bind(criterion.words_query(&tenant.slug))
+            }
+            UserCriterion::Contains(text) => query.bind(name_key(text)),
             UserCriterion::Email(email) => query.bind(email.key()),
             UserCriterion::Username(name) | UserCriterion::Domain(name) => query.bind(name.as_str()),
             UserCriterion::Custom { name, value } => query.bind(vec![name.as_str(), value.as_str()]),
@@ -189,11 +269,17 @@ impl<'a> SearchFilters<'a> {
             UserCriterion::Role(name) | UserCriterion::Group(name) => {
                 query.bind(roles_that_give(tenant, name.as_str()))
             }
+            UserCriterion::MemberOf(name) => query.bind(stored_names(tenant, name.as_str())),
+            UserCriterion::Administrator(_) => query.bind(Vec::from(ADMINISTRATOR_ROLES)),
             UserCriterion::Organization(id) => query.bind(id.0),
-            UserCriterion::Source(kind, name) => query.bind(tenant.source_id(*kind, name)),
-            UserCriterion::LastLoginBefore(time) | UserCriterion::LastLoginAfter(time) => {
-                query.bind(to_db(*time))
+            UserCriterion::OrganizationRole(role) => {
+                query.bind(organization_role_values(tenant, criteria, role))
             }
+            UserCriterion::Source(kind, name) => query.bind(tenant.source_id(*kind, name)),
+            UserCriterion::LastLoginBefore(time)
+            | UserCriterion::LastLoginAfter(time)
+            | UserCriterion::CreatedBefore(time)
+            | UserCriterion::InactiveSince(time) => query.bind(to_db(*time)),
             UserCriterion::AnySource(name) => {
                 query.bind(Vec::from(SourceKind::ALL.map(|kind| tenant.source_id(kind, name))))
             }

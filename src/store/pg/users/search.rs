@@ -2,11 +2,14 @@
 //!
 //! A search scans several indexes one after the other, each in its order: by address, by family name, by given name.
 //! So the cost of a page depends on its length, not on the number of accounts. A cursor stores in which index the
-//! previous page ended, and where. An account whose username is the text comes last.
+//! previous page ended, and where. Accounts whose username is the text come last.
+//!
+//! A search by words, or with an order, is in `sorting.rs`.
 
 use std::fmt;
 use std::str::FromStr;
 
+use hellojohn_control::Slug;
 use hellojohn_control::documents::Tenant;
 use hellojohn_domain::accounts::email::Email;
 use hellojohn_domain::accounts::user::{User, UserId, UserStatus, name_key};
@@ -20,8 +23,10 @@ use super::criteria::{SearchFilters, UserCriterion};
 use super::sorting::UserOrder;
 use crate::error::StoreError;
 use crate::pg::accounts::users::user_columns;
+use crate::pg::organizations::OfDomain;
 use crate::pg::rows::DomainRow;
 use crate::pg::scan::{ScanResult, ScannedRow};
+use crate::pg::search_words::preferred_username_query;
 use crate::unit_of_work::UnitOfWork;
 
 /// A search for accounts.
@@ -36,8 +41,26 @@ pub struct UserQuery {
     pub criteria: Vec<UserCriterion>,
     /// Reads a limited number of accounts, even if the page is not full then.
     pub is_quick: bool,
-    /// `None` for the order of the indexes.
+    /// `None` for the order of the indexes. With words, that is the order of the email addresses.
     pub order: Option<UserOrder>,
+}
+
+impl UserQuery {
+    pub(super) fn has_words(&self) -> bool {
+        self.criteria.iter().any(UserCriterion::has_words)
+    }
+
+    /// Whether a criterion finds its one account in an index.
+    pub(super) fn is_unique(&self) -> bool {
+        self.criteria.iter().any(|one| matches!(one, UserCriterion::Email(_) | UserCriterion::Username(_)))
+    }
+
+    /// Whether it begins at the few accounts that a filter leaves, even if it is not quick.
+    pub(super) fn prefers_index_of_filter(&self) -> bool {
+        self.has_words()
+            || self.criteria.contains(&UserCriterion::Administrator(true))
+            || (!self.criteria.is_empty() && self.order.is_some_and(UserOrder::is_alphabetical))
+    }
 }
 
 /// A result and its cursor.
@@ -58,8 +81,10 @@ pub enum UserCursor {
     FamilyName(String, UserId),
     /// In the index of given names.
     GivenName(String, UserId),
-    /// At the account with this username, the last one.
-    Username(String),
+    /// Among the accounts whose username is the text.
+    Username(UserId),
+    /// In an order by name or by email address.
+    Text(String, UserId),
     /// In an order by time.
     Time(OffsetDateTime, UserId),
 }
@@ -75,7 +100,8 @@ impl fmt::Display for UserCursor {
             Self::Email(key) => write!(f, "email:{key}"),
             Self::FamilyName(key, id) => write!(f, "family:{id}:{key}"),
             Self::GivenName(key, id) => write!(f, "given:{id}:{key}"),
-            Self::Username(name) => write!(f, "username:{name}"),
+            Self::Username(id) => write!(f, "username:{id}"),
+            Self::Text(key, id) => write!(f, "text:{id}:{key}"),
             Self::Time(time, id) => write!(f, "time:{id}:{}", time.unix_timestamp_nanos()),
         }
     }
@@ -94,7 +120,8 @@ impl FromStr for UserCursor {
             "email" => Ok(Self::Email(rest.to_owned())),
             "family" => named().map(|(key, id)| Self::FamilyName(key, id)),
             "given" => named().map(|(key, id)| Self::GivenName(key, id)),
-            "username" => Ok(Self::Username(rest.to_owned())),
+            "username" => rest.parse().map(Self::Username).map_err(|_| InvalidUserCursor),
+            "text" => named().map(|(key, id)| Self::Text(key, id)),
             "time" => {
                 let (nanos, id): (String, UserId) = named()?;
                 let nanos: u64 = nanos.parse().map_err(|_| InvalidUserCursor)?;
@@ -177,28 +204,28 @@ const BY_GIVEN_NAME: &str = concat!(
     ", id LIMIT $6"
 );
 
-// Unless an index above has shown the account.
+// Unless an index above has shown the account. `OFFSET 0` keeps the index of words, whatever the statistics say.
 const BY_USERNAME: &str = concat!(
-    "SELECT username AS place, ",
+    "SELECT ",
     user_columns!(),
-    " FROM users WHERE tenant = $1 AND username COLLATE \"C\" = $2 AND ($3::text IS NULL OR status = $3) \
-      AND NOT (email_key COLLATE \"C\" >= $4 AND email_key COLLATE \"C\" < $5) \
-      AND NOT COALESCE(",
-    family!(),
-    " >= $2 AND ",
-    family!(),
-    " < $6, false) AND NOT COALESCE(",
+    " FROM (SELECT * FROM users WHERE tenant = $1 AND username COLLATE \"C\" = ($2)[3] AND ($2)[5] IS NULL \
+      UNION ALL (SELECT * FROM users WHERE search_words @@ ($2)[7]::tsquery \
+        AND (username COLLATE \"C\" = ($2)[3] AND ($2)[5] IS NULL) IS NOT TRUE OFFSET 0)) users \
+      WHERE tenant = $1 AND ($3::text IS NULL OR status = $3) AND ($4::uuid IS NULL OR id > $4) \
+      AND (($2)[5] IS NULL AND (email_key COLLATE \"C\" BETWEEN ($2)[1] AND ($2)[2] OR ",
     given!(),
-    " >= $2 AND ",
+    " BETWEEN ($2)[3] AND ($2)[4]) OR ",
+    family!(),
+    " BETWEEN ($2)[3] AND ($2)[4] AND (($2)[5] IS NULL OR ",
     given!(),
-    " < $6, false)"
+    " BETWEEN ($2)[5] AND ($2)[6])) IS NOT TRUE ORDER BY id LIMIT $5"
 );
 
 /// What the statements above find together, as one condition. `$2` is the status, and `$3` is [`text_ranges`].
 macro_rules! matches_query {
     () => {
         concat!(
-            "tenant = $1 AND ($2::text IS NULL OR status = $2) AND ($3::text[] IS NULL \
+            "tenant = $1 AND ($2::text IS NULL OR status = $2) AND ($3::text[] IS NULL OR search_words @@ ($3)[7]::tsquery \
               OR (($3)[5] IS NULL AND (email_key COLLATE \"C\" BETWEEN ($3)[1] AND ($3)[2] \
               OR username COLLATE \"C\" = ($3)[3] OR (given_name IS NOT NULL AND ",
             $crate::pg::users::search::given!(),
@@ -262,14 +289,16 @@ impl SearchBounds {
     }
 }
 
-/// The first and the last text for the address, the name and perhaps the given name. `None` for all accounts.
-pub(super) fn text_ranges(text: Option<&str>) -> Option<Vec<String>> {
+/// The first and the last text for the address, the name and the given name, and then the query for an imported username.
+/// One word has no given name. `None` for all accounts.
+pub(super) fn text_ranges(tenant: &Slug, text: Option<&str>) -> Option<Vec<Option<String>>> {
     let SearchBounds { email, name, given } = SearchBounds::of(text);
     if name.is_empty() {
         return None;
     }
-    let prefixes = [email, name].into_iter().chain(given);
-    Some(prefixes.flat_map(|prefix| [prefix.clone(), upper_bound(&prefix)]).collect())
+    let range = |prefix: Option<String>| [prefix.clone(), prefix.as_deref().map(upper_bound)];
+    let ranges = [Some(email), Some(name), given].into_iter().flat_map(range);
+    Some(ranges.chain([text.map(|text| preferred_username_query(tenant, text))]).collect())
 }
 
 /// The end of the texts that begin with `prefix`.
@@ -295,12 +324,12 @@ impl UserSearch<'_> {
         after: Option<&UserCursor>,
         limit: usize,
     ) -> Result<ScanResult<FoundUser, UserCursor>, StoreError> {
+        if let Some(order) = query.order.or(query.has_words().then_some(UserOrder::EmailAscending)) {
+            return self.sorted_page(tenant, order, query, after, limit).await;
+        }
         let reach = self.find_reach(tenant, query).await?;
         let now = self.0.roles().now()?;
         let filters = SearchFilters { tenant, criteria: &query.criteria, reach: &reach, now };
-        if let Some(order) = query.order {
-            return self.sorted_page(order, query, filters, after, limit).await;
-        }
         let bounds = SearchBounds::of(query.text.as_deref());
         // All accounts have an address, and two words can only be names.
         let walks: &[SearchIndex] = match (bounds.name.is_empty(), &bounds.given) {
@@ -308,9 +337,6 @@ impl UserSearch<'_> {
             (false, None) => &[SearchIndex::Email, SearchIndex::FamilyName, SearchIndex::GivenName],
             (false, Some(_)) => &[SearchIndex::FamilyName],
         };
-        if let Some(UserCursor::Username(_)) = after {
-            return Ok(ScanResult { found: Vec::new(), stopped_at: None });
-        }
         let mut found = Vec::new();
         for walk in walks {
             let from = match (walk, after) {
@@ -321,7 +347,8 @@ impl UserSearch<'_> {
                 | (SearchIndex::GivenName, Some(UserCursor::GivenName(key, id))) => Some((key.as_str(), *id)),
                 // This index was finished before, or has not begun.
                 (SearchIndex::Email, Some(UserCursor::FamilyName(..) | UserCursor::GivenName(..)))
-                | (SearchIndex::FamilyName, Some(UserCursor::GivenName(..))) => continue,
+                | (SearchIndex::FamilyName, Some(UserCursor::GivenName(..)))
+                | (_, Some(UserCursor::Username(_))) => continue,
                 (SearchIndex::Email | SearchIndex::FamilyName | SearchIndex::GivenName, _) => None,
             };
             let left = limit.saturating_sub(found.len());
@@ -333,29 +360,35 @@ impl UserSearch<'_> {
                 }
             }
         }
-        if found.len() < limit && !bounds.name.is_empty() && bounds.given.is_none() {
-            found.extend(self.by_username(&bounds, filters, query.status).await?);
+        if found.len() < limit && !bounds.name.is_empty() {
+            let left = limit - found.len();
+            found.extend(self.by_username(query, filters, after, left).await?);
         }
         Ok(ScanResult { found, stopped_at: None })
     }
 
     async fn by_username(
         &mut self,
-        bounds: &SearchBounds,
+        query: &UserQuery,
         filters: SearchFilters<'_>,
-        status: Option<UserStatus>,
-    ) -> Result<Option<FoundUser>, StoreError> {
+        after: Option<&UserCursor>,
+        limit: usize,
+    ) -> Result<Vec<FoundUser>, StoreError> {
+        let after = if let Some(UserCursor::Username(id)) = after { Some(id.0) } else { None };
         let (connection, tenant, call) = self.0.call("user_search.by_username")?;
-        let query = filters
-            .narrow::<UserSearchRow>(BY_USERNAME)
+        let statement = filters
+            .narrow::<OfDomain<User>>(BY_USERNAME)
+            .persistent(false)
             .bind(tenant.as_str())
-            .bind(&bounds.name)
-            .bind(status.map(UserStatus::as_str))
-            .bind(&bounds.email)
-            .bind(upper_bound(&bounds.email))
-            .bind(upper_bound(&bounds.name));
-        let row = call.run(filters.bind_to(query).fetch_optional(connection)).await?;
-        Ok(row.map(|UserSearchRow { place, user }| FoundUser { user, place: UserCursor::Username(place) }))
+            .bind(text_ranges(&filters.tenant.slug, query.text.as_deref()))
+            .bind(query.status.map(UserStatus::as_str))
+            .bind(after)
+            .bind(i64::try_from(limit).unwrap_or(i64::MAX));
+        let rows = call.run(filters.bind_to(statement).fetch_all(connection)).await?;
+        Ok(rows
+            .into_iter()
+            .map(|OfDomain(user)| FoundUser { place: UserCursor::Username(user.id), user })
+            .collect())
     }
 
     async fn walk(
@@ -443,7 +476,8 @@ mod tests {
             UserCursor::Email("a:b@example.com".to_owned()),
             UserCursor::FamilyName("o:neill".to_owned(), id),
             UserCursor::GivenName(String::new(), id),
-            UserCursor::Username("ann-7f3k".to_owned()),
+            UserCursor::Username(id),
+            UserCursor::Text("ann lee".to_owned(), id),
             UserCursor::Time(
                 OffsetDateTime::UNIX_EPOCH + time::Duration::microseconds(1_800_000_000_000_001),
                 id,

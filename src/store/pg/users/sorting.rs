@@ -1,23 +1,32 @@
-//! A search for accounts in the order of a time.
+//! A search for accounts in a chosen order.
 //!
 //! The last login has no index, because with one each login would write to all indexes of the table.
 
 use std::str::FromStr;
 
+use hellojohn_control::documents::Tenant;
 use hellojohn_domain::accounts::user::{User, UserStatus};
 use sqlx::postgres::PgRow;
 use sqlx::{FromRow, Row as _};
+use time::OffsetDateTime;
+use uuid::Uuid;
 
 use super::criteria::SearchFilters;
+use super::reach::SearchReach;
 use super::search::{FoundUser, UserCursor, UserQuery, UserSearch, matches_query, text_ranges};
 use crate::error::StoreError;
 use crate::pg::accounts::users::user_columns;
 use crate::pg::rows::DomainRow;
 use crate::pg::scan::{ScanResult, ScannedRow};
 
-/// An order of accounts. One that never logged in has the earliest last login.
+/// An order of accounts. One that never logged in has the earliest last login. One without a name is sorted among the
+/// names by its email address.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum UserOrder {
+    NameAscending,
+    NameDescending,
+    EmailAscending,
+    EmailDescending,
     CreatedAscending,
     CreatedDescending,
     LastLoginAscending,
@@ -29,35 +38,49 @@ impl FromStr for UserOrder {
 
     fn from_str(text: &str) -> Result<Self, &'static str> {
         match text {
+            "name_asc" => Ok(Self::NameAscending),
+            "name_desc" => Ok(Self::NameDescending),
+            "email_asc" => Ok(Self::EmailAscending),
+            "email_desc" => Ok(Self::EmailDescending),
             "created_asc" => Ok(Self::CreatedAscending),
             "created_desc" => Ok(Self::CreatedDescending),
             "last_login_asc" => Ok(Self::LastLoginAscending),
             "last_login_desc" => Ok(Self::LastLoginDescending),
-            _ => Err("must be created_asc, created_desc, last_login_asc or last_login_desc"),
+            _ => Err("must be name_asc, name_desc, email_asc, email_desc, created_asc, created_desc, \
+                      last_login_asc or last_login_desc"),
         }
     }
 }
 
 macro_rules! sorted_by {
-    ($time:literal, $after:literal, $direction:literal) => {
+    ($key:literal, $($rest:literal),+) => {
         concat!(
             "SELECT ",
-            $time,
+            $key,
             " AS place, ",
             user_columns!(),
             " FROM users WHERE ",
             matches_query!(),
-            " AND ($4::timestamptz IS NULL OR (",
-            $time,
+            " AND ($5::uuid IS NULL OR ",
+            $($rest),+,
+            " LIMIT $6"
+        )
+    };
+}
+
+macro_rules! sorted_with_id {
+    ($key:literal, $after:literal, $direction:literal) => {
+        sorted_by!(
+            $key,
+            "(",
+            $key,
             ", id) ",
             $after,
             " ($4, $5)) ORDER BY ",
-            $time,
-            " ",
+            $key,
             $direction,
-            ", id ",
-            $direction,
-            " LIMIT $6"
+            ", id",
+            $direction
         )
     };
 }
@@ -65,11 +88,32 @@ macro_rules! sorted_by {
 impl UserOrder {
     fn statement(self) -> &'static str {
         match self {
-            Self::CreatedAscending => sorted_by!("created_at", ">", "ASC"),
-            Self::CreatedDescending => sorted_by!("created_at", "<", "DESC"),
-            Self::LastLoginAscending => sorted_by!("COALESCE(last_login_at, 'epoch')", ">", "ASC"),
-            Self::LastLoginDescending => sorted_by!("COALESCE(last_login_at, 'epoch')", "<", "DESC"),
+            Self::NameAscending => sorted_with_id!("name_order", ">", " ASC"),
+            Self::NameDescending => sorted_with_id!("name_order", "<", " DESC"),
+            // An email address is unique, and its index has no id.
+            Self::EmailAscending => {
+                sorted_by!("email_key", "email_key COLLATE \"C\" > $4) ORDER BY email_key COLLATE \"C\"")
+            }
+            Self::EmailDescending => {
+                sorted_by!("email_key", "email_key COLLATE \"C\" < $4) ORDER BY email_key COLLATE \"C\" DESC")
+            }
+            Self::CreatedAscending => sorted_with_id!("created_at", ">", " ASC"),
+            Self::CreatedDescending => sorted_with_id!("created_at", "<", " DESC"),
+            Self::LastLoginAscending => sorted_with_id!("COALESCE(last_login_at, 'epoch')", ">", " ASC"),
+            Self::LastLoginDescending => sorted_with_id!("COALESCE(last_login_at, 'epoch')", "<", " DESC"),
         }
+    }
+
+    /// Whether it is by name or by email address, and not by a time.
+    pub fn is_alphabetical(self) -> bool {
+        matches!(
+            self,
+            Self::NameAscending | Self::NameDescending | Self::EmailAscending | Self::EmailDescending
+        )
+    }
+
+    fn has_index(self) -> bool {
+        !matches!(self, Self::LastLoginAscending | Self::LastLoginDescending)
     }
 }
 
@@ -78,12 +122,52 @@ struct SortedUserRow(FoundUser);
 impl FromRow<'_, PgRow> for SortedUserRow {
     fn from_row(row: &PgRow) -> sqlx::Result<Self> {
         let user = User::read(row)?;
-        Ok(Self(FoundUser { place: UserCursor::Time(row.try_get("place")?, user.id), user }))
+        let place = match row.try_get::<OffsetDateTime, _>("place") {
+            Ok(time) => UserCursor::Time(time, user.id),
+            Err(_) => UserCursor::Text(row.try_get("place")?, user.id),
+        };
+        Ok(Self(FoundUser { user, place }))
     }
 }
 
 impl UserSearch<'_> {
     pub(super) async fn sorted_page(
+        &mut self,
+        tenant: &Tenant,
+        order: UserOrder,
+        query: &UserQuery,
+        after: Option<&UserCursor>,
+        limit: usize,
+    ) -> Result<ScanResult<FoundUser, UserCursor>, StoreError> {
+        let (criteria, now) = (query.criteria.as_slice(), self.0.roles().now()?);
+        let mut reach = None;
+        // Common matches fill the page from the next accounts in its order. Collecting all of them would take far longer.
+        let near = if !order.has_index() || query.is_unique() {
+            None
+        } else if query.has_words() {
+            reach = Some(self.find_reach(tenant, query).await?);
+            let are_common =
+                matches!(reach, Some(SearchReach::Words)) && self.estimate_percent(tenant, query).await? >= 4;
+            are_common.then(|| SearchReach::near(limit, 100))
+        } else {
+            query.prefers_index_of_filter().then(|| SearchReach::near(limit, 10))
+        };
+        if let Some(near) = &near {
+            let filters = SearchFilters { tenant, criteria, reach: near, now };
+            let page = self.read_sorted(order, query, filters, after, limit).await?;
+            if page.found.len() >= limit || page.stopped_at.is_none() {
+                return Ok(page);
+            }
+        }
+        let reach = match reach {
+            Some(reach) => reach,
+            None => self.find_reach(tenant, query).await?,
+        };
+        self.read_sorted(order, query, SearchFilters { tenant, criteria, reach: &reach, now }, after, limit)
+            .await
+    }
+
+    async fn read_sorted(
         &mut self,
         order: UserOrder,
         query: &UserQuery,
@@ -91,10 +175,6 @@ impl UserSearch<'_> {
         after: Option<&UserCursor>,
         limit: usize,
     ) -> Result<ScanResult<FoundUser, UserCursor>, StoreError> {
-        let (time, id) = match after {
-            Some(UserCursor::Time(time, id)) => (Some(*time), Some(id.0)),
-            _ => (None, None),
-        };
         let (connection, tenant, call) = self.0.call("user_search.sorted")?;
         // It is planned each time, so that PostgreSQL drops the conditions without a value.
         let statement = filters
@@ -102,10 +182,14 @@ impl UserSearch<'_> {
             .persistent(false)
             .bind(tenant.as_str())
             .bind(query.status.map(UserStatus::as_str))
-            .bind(text_ranges(query.text.as_deref()))
-            .bind(time)
-            .bind(id)
-            .bind(i64::try_from(limit).unwrap_or(i64::MAX));
+            .bind(text_ranges(&filters.tenant.slug, query.text.as_deref()));
+        let statement = match (after, order.is_alphabetical()) {
+            (Some(UserCursor::Text(key, id)), true) => statement.bind(key.as_str()).bind(id.0),
+            (Some(UserCursor::Time(time, id)), false) => statement.bind(*time).bind(id.0),
+            (_, true) => statement.bind(None::<&str>).bind(None::<Uuid>),
+            (_, false) => statement.bind(None::<OffsetDateTime>).bind(None::<Uuid>),
+        };
+        let statement = statement.bind(i64::try_from(limit).unwrap_or(i64::MAX));
         let rows = call.run(filters.bind_to(statement).fetch_all(connection)).await?;
         let ScanResult { found, stopped_at } =
             ScanResult::of_rows(rows, |last: &SortedUserRow| last.0.place.clone());

@@ -7,6 +7,7 @@ use axum::extract::State;
 use hellojohn_api::json::from_query;
 use hellojohn_api::operations::bulk_actions::{BulkAction, GetBulkAction, NewBulkAction, StartBulkAction};
 use hellojohn_api::operations::users::UserFilter;
+use hellojohn_domain::search_text::SearchWords;
 use hellojohn_service::audit::Administrator;
 use hellojohn_service::control_plane::ControlPlaneService;
 use hellojohn_service::organizations::OrganizationService;
@@ -74,6 +75,10 @@ fn parse_user_filter(parameters: &BTreeMap<String, String>) -> Result<UserFilter
             let why = "must not be empty; leave it out to select users with any value";
             return Err(Error::invalid_field(format!("filter.{name}"), "empty", why));
         }
+    }
+    if filter.search.as_deref().is_some_and(|typed| SearchWords::parse(typed).is_empty()) {
+        let why = "has no letter or digit; leave it out to select users with any name";
+        return Err(Error::invalid_field("filter.search", "empty", why));
     }
     Ok(filter)
 }

@@ -18,7 +18,8 @@ use hellojohn_store::pg::users::sorting::UserOrder;
 use super::user_body;
 use crate::ApiResult;
 use crate::api::admin::filters::{
-    bad, check_exact_filter, find_organization_filter, parse_email_filter, parse_filter, read_custom_filters,
+    bad, check_exact_filter, find_organization_filter, parse_email_filter, parse_filter, parse_search,
+    parse_switch, read_custom_filters,
 };
 use crate::server::extract::{Extracted, Page, PageOf, Query, QueryTenant};
 
@@ -35,8 +36,8 @@ pub(super) async fn list(
     page: Page,
 ) -> ApiResult<Json<UserSearchPage>> {
     let after = page.after(str::parse)?;
-    let has_summaries = parse_filter("summary", filter.summary.clone(), str::parse::<bool>)?.unwrap_or(false);
-    let has_total = parse_filter("total", filter.total.clone(), str::parse::<bool>)?.unwrap_or(false);
+    let has_summaries = parse_switch("summary", filter.summary.clone())?;
+    let has_total = parse_switch("total", filter.total.clone())?;
     let custom = read_custom_filters(raw_query.as_deref().unwrap_or_default())?;
     let query = read_user_query(&organizations, &by, &tenant, UserFilter { custom, ..filter }).await?;
     let users = Box::pin(service.search_users(&by, &tenant, &query, after.as_ref(), page.limit + 1)).await?;
@@ -45,7 +46,7 @@ pub(super) async fn list(
     let mut items: Vec<_> = items.into_iter().map(|(_, user)| user_body(user)).collect();
     if has_summaries {
         let ids: Vec<_> = items.iter().map(|item| item.id).collect();
-        let mut summaries = service.summarize_users(&by, &tenant, &ids).await?;
+        let mut summaries = service.summarize_users(&by, &tenant, &query, &ids).await?;
         for item in &mut items {
             item.summary = summaries.remove(&item.id);
         }
@@ -78,12 +79,19 @@ fn query(filter: UserFilter) -> Result<UserQuery, Error> {
     let status = filter.status.as_deref().filter(|status| !status.is_empty()).map(str::parse).transpose();
     let status = status.map_err(|error| bad(format!("{error}")))?;
     check_exact_filter("username", filter.username.as_deref())?;
+    let words = parse_search(filter.search.as_deref())?;
     let criteria = [
+        (!words.is_empty()).then_some(UserCriterion::Words(words)),
         parse_email_filter(filter.email)?.map(UserCriterion::Email),
         parse_filter("domain", filter.domain, parse_domain)?,
         filter.username.map(|name| UserCriterion::Username(name.to_ascii_lowercase())),
         parse_filter("role", filter.role, Role::parse)?.map(UserCriterion::Role),
         parse_filter("group", filter.group, Role::parse)?.map(UserCriterion::Group),
+        parse_filter("member_of", filter.member_of, Role::parse)?.map(UserCriterion::MemberOf),
+        parse_filter("administrators", filter.administrators, str::parse::<bool>)?
+            .map(UserCriterion::Administrator),
+        parse_filter("organization_role", filter.organization_role, Role::parse)?
+            .map(|role| UserCriterion::OrganizationRole(role.as_str().to_ascii_lowercase())),
         parse_filter("source", filter.source, parse_source)?,
         parse_filter("origin", filter.origin, parse_origin)?,
         parse_filter("mfa", filter.mfa, str::parse::<bool>)?.map(UserCriterion::Mfa),
@@ -92,8 +100,12 @@ fn query(filter: UserFilter) -> Result<UserQuery, Error> {
             .map(UserCriterion::LastLoginBefore),
         parse_filter("last_login_after", filter.last_login_after, str::parse::<Timestamp>)?
             .map(UserCriterion::LastLoginAfter),
+        parse_filter("created_before", filter.created_before, str::parse::<Timestamp>)?
+            .map(UserCriterion::CreatedBefore),
+        parse_filter("inactive_since", filter.inactive_since, str::parse::<Timestamp>)?
+            .map(UserCriterion::InactiveSince),
     ];
-    let is_quick = parse_filter("quick", filter.quick, str::parse::<bool>)?.unwrap_or(false);
+    let is_quick = parse_switch("quick", filter.quick)?;
     let custom = filter.custom.into_iter().map(|(name, value)| UserCriterion::Custom { name, value });
     let criteria = criteria.into_iter().flatten().chain(custom).collect();
     let order = parse_filter("sort", filter.sort, str::parse::<UserOrder>)?;
