@@ -227,6 +227,11 @@ impl User {
         self.name_in_attribute(PREFERRED_USERNAME).or(self.username.as_deref())
     }
 
+    /// The username, and the attribute that replaces it. Both are reserved for the user.
+    pub fn names(&self) -> impl Iterator<Item = &str> {
+        self.username.as_deref().into_iter().chain(self.name_in_attribute(PREFERRED_USERNAME))
+    }
+
     /// A custom attribute, if it can replace a username.
     pub fn name_in_attribute(&self, attribute: &str) -> Option<&str> {
         self.custom.get(attribute)?.as_str().filter(|name| (1..=MAX_PREFERRED_USERNAME).contains(&name.len()))

@@ -5,8 +5,8 @@ use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 
 use hellojohn_api::operations::import::{LineProblem, LineResult, LineStatus};
 use hellojohn_domain::accounts::email::Email;
+use hellojohn_domain::accounts::login_name::LoginName;
 use hellojohn_domain::accounts::username::{PREFERRED_USERNAME, UsernameStem};
-use hellojohn_domain::values::pasted;
 use serde_json::Value;
 
 /// The lines that would be created, and their unique values. It keeps hashes, so that millions of users fit into memory.
@@ -53,7 +53,7 @@ impl DryRunMemory {
 }
 
 fn name_in(value: &Value) -> Option<String> {
-    value.as_str().map(pasted::trim).filter(|name| !name.is_empty()).map(str::to_ascii_lowercase)
+    value.as_str().and_then(LoginName::parse).map(|name| name.folded().to_owned())
 }
 
 fn name_in_attribute(custom: &Value) -> Option<String> {

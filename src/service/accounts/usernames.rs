@@ -8,6 +8,7 @@ use std::collections::HashMap;
 
 use hellojohn_control::TenantEntry;
 use hellojohn_control::documents::SourceKey;
+use hellojohn_domain::accounts::login_name::LoginName;
 use hellojohn_domain::accounts::user::{User, UserId};
 use hellojohn_domain::accounts::username::UsernameStem;
 use hellojohn_domain::runtime::rng::Rng;
@@ -83,9 +84,13 @@ pub async fn give_usernames(
 /// # Errors
 /// `validation_failed` if the name is or was another user's; `storage_unavailable`.
 pub(crate) async fn reserve_preferred_username(work: &mut UnitOfWork, user: &User) -> Result<(), Error> {
-    let name = user.preferred_username().map(str::to_ascii_lowercase);
-    let Some(name) = name.filter(|name| Some(name) != user.username.as_ref()) else { return Ok(()) };
-    if work.usernames().reserve(&[(name, user.id)]).await? {
+    let name = user.preferred_username().map(LoginName::new);
+    let Some(name) = name.filter(|name| Some(name.spelling()) != user.username.as_deref()) else {
+        return Ok(());
+    };
+    let holders = work.usernames().holders(std::slice::from_ref(&name)).await?;
+    let is_free = holders.iter().all(|(held, by)| held.folded() != name.folded() || *by == Some(user.id.0));
+    if is_free && work.usernames().reserve(&[(name, user.id)]).await? {
         return Ok(());
     }
     Err(Error::invalid_field("custom.preferred_username", "username_taken", USERNAME_TAKEN))

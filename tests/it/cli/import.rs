@@ -193,7 +193,8 @@ async fn a_dry_run_predicts_conflicts_between_batches() {
     let (directory, id) = (tempfile::tempdir().unwrap(), uuid::Uuid::from_u128(7));
     let text = format!(
         "email,username,id\nann@a.example,,\nbob@a.example,rob,{id}\nAnn@a.example,,\nann@a.example,,\n\
-         c@a.example,Rob,\nd@a.example,ann,\ne@a.example,,{id}\nrob@a.example,,\nc@a.example,,\n"
+         c@a.example,Rob,\nd@a.example,ann,\ne@a.example,,{id}\nrob@a.example,,\nc@a.example,,\n\
+         f@a.example,équipe,\ng@a.example,,\nh@a.example,Équipe,\n"
     );
     std::fs::write(directory.path().join("users.csv"), text).unwrap();
     for more in [" --dry-run", ""] {
@@ -201,8 +202,8 @@ async fn a_dry_run_predicts_conflicts_between_batches() {
             format!("hellojohn users import DIR/users.csv --tenant acme --batch 2 --output json{more}");
         let run = ran(&url, directory.path(), &command, Some(&root)).await;
         let line = |refusal: &str| serde_json::from_str::<Value>(refusal).unwrap()["line"].as_u64().unwrap();
-        assert_eq!(run.err.lines().map(line).collect::<Vec<_>>(), [4, 6, 7, 8], "{more}");
-        assert!(run.json()["created"] == 4 && run.json()["unchanged"] == 1, "{}", run.out);
+        assert_eq!(run.err.lines().map(line).collect::<Vec<_>>(), [4, 6, 7, 8, 13], "{more}");
+        assert!(run.json()["created"] == 6 && run.json()["unchanged"] == 1, "{}", run.out);
     }
     world.end().await;
 }

@@ -91,6 +91,107 @@ async fn an_unknown_username_and_a_wrong_password_look_the_same() {
     world.end().await;
 }
 
+/// Imports users without an email address. Returns each line's status, or the code of its refusal.
+async fn import(world: &World, names: &[&str]) -> Vec<String> {
+    let users: Vec<Value> = names.iter().map(|name| json!({"username": name})).collect();
+    let body = json!({"tenant_id": "acme", "users": users});
+    let answer = world.ask("POST", "/v1/admin/users/import", &world.root(), body).await.json();
+    let outcome =
+        |line: &Value| line["errors"][0]["code"].as_str().or(line["status"].as_str()).map(str::to_owned);
+    answer["results"].as_array().unwrap().iter().filter_map(outcome).collect()
+}
+
+/// Returns the id of a new user with a password and this attribute.
+async fn create_with_attribute(world: &World, username: &str, name: &str) -> String {
+    let user = json!({"username": username, "password": PASSWORD, "custom": {"preferred_username": name}});
+    text_of(&create(world, user).await.json()["user"], "id")
+}
+
+/// The same, with the rows of version 0.3: it compares and reserves only the spelling.
+async fn create_as_older_node(world: &World, username: &str, name: &str) -> String {
+    const SET: &str = "WITH named AS (UPDATE users SET custom = jsonb_build_object('preferred_username', $2::text) \
+        WHERE username = $1 RETURNING tenant, id) INSERT INTO given_usernames (tenant, digest, holder) \
+        SELECT tenant, sha256(convert_to(lower($2::text COLLATE \"C\"), 'UTF8')), id FROM named ON CONFLICT DO NOTHING";
+    let id = create_with_attribute(world, username, username).await;
+    sqlx::query(SET).bind(username).bind(name).execute(&mut world.db.connection().await).await.unwrap();
+    id
+}
+
+async fn user_of_login(world: &World, name: &str) -> Option<String> {
+    let answer = world.try_login("acme", name, PASSWORD).await;
+    (answer.status != 401).then(|| TokenPair::of(&answer).claims().sub)
+}
+
+#[tokio::test]
+async fn a_login_ignores_case_width_and_unicode_form_but_no_accent() {
+    let world = world_with_usernames(&[]).await;
+    let accented = create_with_attribute(&world, "ann", "Équipe").await;
+    // The search does not fold Georgian.
+    let georgian = create_with_attribute(&world, "bob", "\u{1c90}\u{10d1}").await;
+    for name in ["équipe", "E\u{301}QUIPE", "éｑｕｉｐｅ", "ＡＮＮ"] {
+        assert_eq!(user_of_login(&world, name).await.as_ref(), Some(&accented), "{name}");
+    }
+    assert_eq!(user_of_login(&world, "\u{10d0}\u{1c91}").await, Some(georgian));
+    assert_eq!(user_of_login(&world, "equipe").await, None);
+    world.sql("UPDATE users SET custom = '{\"preferred_username\": \"ann\"}' WHERE username = 'ann'").await;
+    assert_eq!(user_of_login(&world, "équipe").await, None, "the attribute has changed");
+    world.end().await;
+}
+
+#[tokio::test]
+async fn no_spelling_of_a_name_passes_to_another_user() {
+    const TAKEN: &str = "username_taken";
+    let world = world_with_usernames(&[]).await;
+    let names = ["Équipe", "équipe", "e\u{301}quipe", "equipe", "ｋｉｏｓｋ", "kiosk"];
+    for kept in ["created", "unchanged"] {
+        assert_eq!(import(&world, &names).await, [kept, TAKEN, TAKEN, kept, kept, TAKEN]);
+    }
+    world.sql("DELETE FROM users WHERE tenant = 'acme'").await;
+    assert_eq!(import(&world, &["équipe"]).await, [TAKEN], "the name of a deleted user");
+
+    create_as_older_node(&world, "old", "МакЛёд").await;
+    assert_eq!(import(&world, &["маклёд", "маклед"]).await, [TAKEN, "created"]);
+    let refused = create(&world, json!({"email": ANN, "custom": {"preferred_username": "МАКЛЁД"}})).await;
+    assert_eq!(refused.errors(), ["custom.preferred_username: username_taken"]);
+    world.end().await;
+}
+
+#[tokio::test]
+async fn stored_names_that_fold_alike_each_log_in_by_their_spelling() {
+    let world = world_with_usernames(&[]).await;
+    let upper = create_as_older_node(&world, "upper", "Équipe").await;
+    // Version 0.1 let users share an attribute. It logs in the one for whom it is reserved.
+    create_as_older_node(&world, "second", "Équipe").await;
+    assert_eq!(user_of_login(&world, "équipe").await.as_ref(), Some(&upper));
+
+    let lower = create_as_older_node(&world, "lower", "équipe").await;
+    assert_eq!(user_of_login(&world, "Équipe").await, Some(upper));
+    assert_eq!(user_of_login(&world, "éQUIPE").await, Some(lower));
+    assert_eq!(user_of_login(&world, "e\u{301}quipe").await, None, "it could mean either");
+
+    let korean = create_as_older_node(&world, "min", "\u{1106}\u{1175}\u{11ab}").await;
+    assert_eq!(user_of_login(&world, "민").await, Some(korean));
+    world.sql("UPDATE users SET directory = 'corp' WHERE username = 'min'").await;
+    assert_eq!(user_of_login(&world, "민").await, None);
+    world.end().await;
+}
+
+#[tokio::test]
+async fn all_spellings_of_a_name_share_its_rate_limit_and_lockout() {
+    let world = world_with_usernames(&[("RATE_ENABLED", "1"), ("RATE_LOGIN_LIMIT", "2")]).await;
+    for (username, spellings) in [
+        ("ann", ["équipe", "Équipe", "e\u{301}quipe"]),
+        ("bob", ["bob@old.example", "ｂob@old.example", "bob＠old.example"]),
+    ] {
+        create_with_attribute(&world, username, spellings[0]).await;
+        for (spelling, status) in spellings.into_iter().zip([401, 401, 429]) {
+            assert_eq!(status_of(&world, spelling, WRONG).await, status, "{spelling}");
+        }
+    }
+    assert_eq!(world.count("SELECT count(*) FROM users WHERE failed_logins = 2").await, 2);
+    world.end().await;
+}
+
 #[tokio::test]
 async fn a_username_goes_to_a_directory_or_to_a_local_user() {
     let world = world_with_usernames(&[]).await;

@@ -1,9 +1,10 @@
 //! The names that imported users bring along. A line whose name is taken is refused, because applications would open
 //! another user's account.
 
-use std::collections::{BTreeSet, HashMap};
+use std::collections::HashMap;
 
 use hellojohn_domain::accounts::email::Email;
+use hellojohn_domain::accounts::login_name::LoginName;
 use hellojohn_domain::accounts::user::User;
 use hellojohn_domain::accounts::username::{PREFERRED_USERNAME, UsernameStem, is_username};
 use hellojohn_domain::runtime::rng::Rng;
@@ -16,8 +17,9 @@ use crate::accounts::usernames::{AddressSource, give_usernames};
 use crate::{Error, Result};
 
 /// Stands in for a missing email address. It follows from the username, so that a second import recognises the user.
+/// It must stay as version 0.3 made it, so it is not of the folded name.
 pub(super) fn placeholder_for(username: &str) -> Email {
-    let digest: [u8; 32] = Sha256::digest(username.to_ascii_lowercase()).into();
+    let digest: [u8; 32] = Sha256::digest(LoginName::new(username).spelling()).into();
     Email::placeholder(username, Uuid::from_slice(&digest[..16]).unwrap_or_default())
 }
 
@@ -32,24 +34,22 @@ pub(super) fn keep_name(user: &mut User, name: String) {
     }
 }
 
-fn names_of(user: &User) -> BTreeSet<String> {
-    [user.username.as_deref(), user.preferred_username()]
-        .into_iter()
-        .flatten()
-        .map(str::to_ascii_lowercase)
-        .collect()
-}
-
 /// Leaves out the accounts that bring the name of another user, or of an earlier line.
 pub(super) async fn retain_free(work: &mut UnitOfWork, arrivals: &mut Vec<&ImportedAccount>) -> Result<()> {
-    let wanted: Vec<String> = arrivals.iter().flat_map(|arrival| names_of(&arrival.user)).collect();
-    let wanted: Vec<&str> = wanted.iter().map(String::as_str).collect();
-    let mut holders: HashMap<_, _> = work.usernames().holders(&wanted).await?.into_iter().collect();
+    let wanted: Vec<LoginName> =
+        arrivals.iter().flat_map(|arrival| arrival.user.names()).map(LoginName::new).collect();
+    let mut holders: HashMap<String, Vec<Option<Uuid>>> = HashMap::new();
+    for (name, holder) in work.usernames().holders(&wanted).await? {
+        holders.entry(name.folded().to_owned()).or_default().push(holder);
+    }
     arrivals.retain(|arrival| {
-        let (names, own) = (names_of(&arrival.user), Some(arrival.user.id.0));
-        let is_free = names.iter().all(|name| holders.get(name).is_none_or(|holder| *holder == own));
+        let names: Vec<String> =
+            arrival.user.names().map(|name| LoginName::new(name).folded().to_owned()).collect();
+        let own = Some(arrival.user.id.0);
+        let is_free =
+            names.iter().filter_map(|name| holders.get(name)).flatten().all(|holder| *holder == own);
         if is_free {
-            holders.extend(names.into_iter().map(|name| (name, own)));
+            holders.extend(names.into_iter().map(|name| (name, vec![own])));
         }
         is_free
     });
@@ -63,7 +63,7 @@ pub(super) async fn retain_free(work: &mut UnitOfWork, arrivals: &mut Vec<&Impor
 pub(super) async fn reserve(work: &mut UnitOfWork, rng: &dyn Rng, new: &[&User]) -> Result<()> {
     let mut brought = Vec::new();
     for user in new {
-        brought.extend(names_of(user).into_iter().map(|name| (name, user.id)));
+        brought.extend(user.names().map(|name| (LoginName::new(name), user.id)));
     }
     if !work.usernames().reserve(&brought).await? {
         return Err(Error::storage_unavailable("a username was taken during the import"));

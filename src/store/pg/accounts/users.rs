@@ -65,16 +65,6 @@ pub(crate) use listed_users;
 
 const ADDRESSES: &str = concat!("SELECT id, email FROM ", listed_users!());
 const FIND_BY_EMAIL: &str = select!("tenant = $1 AND email_key = $2");
-// A reservation outlives its attribute, so the attribute is compared too.
-const FIND_BY_EMAIL_OR_USERNAME: &str = select!(
-    "tenant = $1 AND id = coalesce(\
-        (SELECT id FROM users WHERE tenant = $1 AND email_key = $2), \
-        (SELECT id FROM users WHERE tenant = $1 AND username IS NOT NULL AND username COLLATE \"C\" = $3 \
-            AND directory IS NULL), \
-        (SELECT u.id FROM given_usernames g JOIN users u ON u.tenant = $1 AND u.id = g.holder \
-            WHERE g.tenant = $1 AND g.digest = sha256(convert_to($3, 'UTF8')) AND u.directory IS NULL \
-            AND lower((u.custom ->> 'preferred_username') COLLATE \"C\") = $3))"
-);
 
 const IS_MANAGED: &str = "SELECT EXISTS (SELECT 1 FROM users WHERE tenant = $1 AND id = $2 AND directory IS NOT NULL) \
     OR EXISTS (SELECT 1 FROM scim_users WHERE tenant = $1 AND user_id = $2)";
@@ -184,19 +174,6 @@ impl Users<'_> {
     pub async fn find_by_email(&mut self, email: &Email) -> Result<Option<User>, StoreError> {
         let (connection, tenant, call) = self.0.call("users.find_by_email")?;
         let query = sqlx::query(FIND_BY_EMAIL).bind(tenant.as_str()).bind(email.key());
-        call.run(query.try_map(read_row).fetch_optional(connection)).await
-    }
-
-    /// The account with this email address, else with this username, else with this attribute `preferred_username`.
-    /// `name` is in lower case. It never finds a directory's user, whose password is not checked here.
-    pub async fn find_by_email_or_username(
-        &mut self,
-        email: Option<&Email>,
-        name: &str,
-    ) -> Result<Option<User>, StoreError> {
-        let (connection, tenant, call) = self.0.call("users.find_by_email_or_username")?;
-        let query = sqlx::query(FIND_BY_EMAIL_OR_USERNAME).bind(tenant.as_str());
-        let query = query.bind(email.map(Email::key)).bind(name);
         call.run(query.try_map(read_row).fetch_optional(connection)).await
     }
 
