@@ -261,7 +261,7 @@ pub(crate) async fn take(visit: Visit) -> Shown {
     }
     // The name comes from the account, so that no link can make one user pass for another.
     let subject = match step.subject {
-        User => visit.read(GetUser::call(of).tenant(&visit.slug)).await?.user.email,
+        User => visit.read(GetUser::call(of).tenant(&visit.slug)).await?.user.label(),
         Named if !of.is_empty() => of.to_owned(),
         Named | Whole => visit.slug.clone(),
     };

@@ -6,7 +6,7 @@ use axum::http::StatusCode;
 use hellojohn_api::PageOf;
 use hellojohn_api::operations::clients::ListClients;
 use hellojohn_api::operations::explain::Explanation;
-use hellojohn_api::operations::users::{GetUser, SearchUsers, UserBody, UserFilter};
+use hellojohn_api::operations::users::{GetUser, SearchUsers, UserFilter};
 use hellojohn_service::{AdminRights, AdminTask};
 use serde::Serialize;
 use uuid::Uuid;
@@ -17,6 +17,7 @@ use crate::Shown;
 use crate::applications::pages::{AnsweredClient, find_clients};
 use crate::audit::explain::read_explanation;
 use crate::tenants::tenant_list::{TenantRow, find_tenants};
+use crate::users::list::UserLine;
 
 /// Most results of each kind.
 const LISTED: usize = 8;
@@ -29,7 +30,7 @@ const MAX_EMAIL: usize = 200;
 struct SearchPage<'a> {
     tenant: &'a str,
     q: Option<&'a str>,
-    users: Option<PageOf<UserBody>>,
+    users: Option<PageOf<UserLine>>,
     applications: Option<PageOf<AnsweredClient>>,
     tenants: Option<PageOf<TenantRow>>,
     told: Option<Explanation>,
@@ -59,11 +60,12 @@ async fn find_names(visit: &Visit, q: &str, page: &mut SearchPage<'_>) -> Result
     page.users = if let Ok(id) = Uuid::parse_str(q) {
         let found = visit.read(GetUser::call(&id).tenant(page.tenant)).await;
         none_at(StatusCode::NOT_FOUND, found)?
-            .map(|found| PageOf { items: vec![found.user], next_cursor: None })
+            .map(|found| PageOf { items: vec![UserLine::of(visit, found.user)], next_cursor: None })
     } else {
         let filter = UserFilter { q: Some(q.to_owned()), ..UserFilter::default() };
         let found = visit.read(SearchUsers::call().tenant(page.tenant).query(&filter).limit(LISTED)).await?;
-        unless_empty(PageOf { items: found.items, next_cursor: found.next_cursor })
+        let items = found.items.into_iter().map(|user| UserLine::of(visit, user)).collect();
+        unless_empty(PageOf { items, next_cursor: found.next_cursor })
     };
     if visit.rights().may(AdminTask::Read) {
         page.applications =

@@ -32,6 +32,8 @@ pub(crate) const FILTERS: [&str; 9] =
 pub(crate) struct UserLine {
     pub(crate) account: UserBody,
     pub(crate) label: String,
+    /// As applications receive it.
+    username: Option<String>,
     name: String,
     /// The status, or `locked` during a lockout.
     state: UserStatus,
@@ -39,16 +41,14 @@ pub(crate) struct UserLine {
 }
 
 impl UserLine {
-    fn of(visit: &Visit, mut account: UserBody) -> Self {
+    pub(crate) fn of(visit: &Visit, mut account: UserBody) -> Self {
         let summary = account.summary.take().unwrap_or_default();
         let is_locked_out = account.locked_until.is_some_and(|until| until > visit.app().clock.now());
         let names: Vec<_> =
             account.given_name.iter().chain(&account.family_name).map(String::as_str).collect();
-        let label = Some(account.email.clone())
-            .filter(|email| !email.is_empty())
-            .or_else(|| account.username.clone());
         Self {
-            label: label.unwrap_or_else(|| account.id.to_string()),
+            label: account.label(),
+            username: account.preferred_username().map(str::to_owned),
             name: names.join(" "),
             state: if is_locked_out && account.status == UserStatus::Active {
                 UserStatus::Locked

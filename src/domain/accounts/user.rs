@@ -12,7 +12,7 @@ use uuid::Uuid;
 
 use super::email::Email;
 use super::user_origin::UserOrigin;
-use super::username::{MAX_PREFERRED_USERNAME, PREFERRED_USERNAME};
+use super::username::{PREFERRED_USERNAME, read_name};
 
 /// Identifier of an account; the `sub` of its tokens.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
@@ -218,7 +218,7 @@ impl User {
 
     /// What its owner types to log in, for pages.
     pub fn label(&self) -> &str {
-        let name = self.login_name.as_deref().or(self.username.as_deref());
+        let name = self.login_name.as_deref().or_else(|| self.preferred_username());
         name.filter(|_| self.email.is_placeholder()).unwrap_or(self.email.shown())
     }
 
@@ -234,7 +234,7 @@ impl User {
 
     /// A custom attribute, if it can replace a username.
     pub fn name_in_attribute(&self, attribute: &str) -> Option<&str> {
-        self.custom.get(attribute)?.as_str().filter(|name| (1..=MAX_PREFERRED_USERNAME).contains(&name.len()))
+        read_name(&self.custom, attribute)
     }
 
     /// The full name (OpenID Connect Core §5.1), from the parts that are known.

@@ -4,6 +4,7 @@
 //! could choose somebody else's name with it. So only accounts that the tenant vouches for get the plain name, and
 //! all others one with a random suffix.
 
+use serde_json::{Map, Value};
 use unicode_normalization::UnicodeNormalization as _;
 use unicode_normalization::char::is_combining_mark;
 
@@ -78,6 +79,11 @@ impl UsernameStem {
         });
         format!("{stem}-{}", suffix.collect::<String>())
     }
+}
+
+/// A custom attribute, if it can replace a username.
+pub fn read_name<'a>(custom: &'a Map<String, Value>, attribute: &str) -> Option<&'a str> {
+    custom.get(attribute)?.as_str().filter(|name| (1..=MAX_PREFERRED_USERNAME).contains(&name.len()))
 }
 
 /// Whether a name from another system can be a username as it stands.

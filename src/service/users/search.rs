@@ -16,7 +16,7 @@ use crate::audit::Administrator;
 use crate::{AdminRights, Result};
 
 impl UserService {
-    /// The addresses of those of these accounts that exist.
+    /// The email addresses of those of these accounts that exist. A user without one is named by the username.
     ///
     /// # Errors
     /// `forbidden`, `tenant_not_found`, `storage_unavailable`.

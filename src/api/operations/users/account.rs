@@ -6,6 +6,7 @@ use hellojohn_crypto::secret::SecretString;
 use hellojohn_domain::accounts::email::Email;
 use hellojohn_domain::accounts::user::{UserId, UserStatus};
 use hellojohn_domain::accounts::user_origin::UserOrigin;
+use hellojohn_domain::accounts::username::{PREFERRED_USERNAME, read_name};
 use hellojohn_domain::roles::role::Role;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize, Serializer};
@@ -58,6 +59,19 @@ pub struct UserBody {
     pub last_login_at: Option<Timestamp>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub summary: Option<UserSummary>,
+}
+
+impl UserBody {
+    /// The name that applications receive: the tenant's own attribute, otherwise the username.
+    pub fn preferred_username(&self) -> Option<&str> {
+        read_name(&self.custom, PREFERRED_USERNAME).or(self.username.as_deref())
+    }
+
+    /// What pages call the user: the email address, else the username, else the id.
+    pub fn label(&self) -> String {
+        let email = Some(self.email.as_str()).filter(|email| !email.is_empty());
+        email.or_else(|| self.preferred_username()).map_or_else(|| self.id.to_string(), str::to_owned)
+    }
 }
 
 /// A page of a search for accounts.

@@ -63,7 +63,7 @@ macro_rules! listed_users {
 }
 pub(crate) use listed_users;
 
-const ADDRESSES: &str = concat!("SELECT id, email FROM ", listed_users!());
+const ADDRESSES: &str = concat!("SELECT ", user_columns!(), " FROM ", listed_users!());
 const FIND_BY_EMAIL: &str = select!("tenant = $1 AND email_key = $2");
 
 const IS_MANAGED: &str = "SELECT EXISTS (SELECT 1 FROM users WHERE tenant = $1 AND id = $2 AND directory IS NOT NULL) \
@@ -140,13 +140,13 @@ impl Users<'_> {
         call.run(query.try_map(read_row).fetch_optional(connection)).await
     }
 
-    /// The addresses of those of these accounts that exist.
+    /// The [labels](User::label) of those of these accounts that exist.
     pub async fn addresses(&mut self, ids: &[UserId]) -> Result<Vec<(UserId, String)>, StoreError> {
         let (connection, tenant, call) = self.0.call("users.addresses")?;
         let ids: Vec<_> = ids.iter().map(|id| id.0).collect();
-        let query = sqlx::query_as(ADDRESSES).bind(tenant.as_str()).bind(ids);
-        let rows: Vec<(_, String)> = call.run(query.fetch_all(connection)).await?;
-        Ok(rows.into_iter().map(|(id, email)| (UserId(id), email)).collect())
+        let query = sqlx::query(ADDRESSES).bind(tenant.as_str()).bind(ids);
+        let users: Vec<User> = call.run(query.try_map(read_row).fetch_all(connection)).await?;
+        Ok(users.iter().map(|user| (user.id, user.label().to_owned())).collect())
     }
 
     /// As [`Users::find_by_id`], and locks the account's row until the unit of work ends, so that changes of the

@@ -6,6 +6,7 @@ mod help_desk;
 mod import;
 mod leavers;
 mod pictures;
+mod usernames;
 
 use std::time::Duration;
 
