@@ -58,7 +58,7 @@ impl AllowedUsersArgs {
   hellojohn users applications --tenant acme ann@example.com
   hellojohn users applications --tenant acme ann@example.com --csv > ann.csv")]
 pub struct AllowedApplicationsArgs {
-    /// Id or email address of the user
+    /// Id, email address or username of the user
     #[arg(value_name = "USER", value_parser = UserArgument::parse)]
     user: UserArgument,
     /// Tenant of the user

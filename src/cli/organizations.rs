@@ -131,7 +131,7 @@ pub struct ListOrganizationsArgs {
     /// Only organizations with this custom value; repeatable
     #[arg(long, value_name = "NAME=VALUE", value_parser = parse_custom_filter, conflicts_with = "user")]
     custom: Vec<(String, String)>,
-    /// Id or email address of a user, whose organizations and roles are listed
+    /// Id, email address or username of a user, whose organizations and roles are listed
     #[arg(long, value_name = "USER", value_parser = UserArgument::parse)]
     user: Option<UserArgument>,
     /// Tenant of the organizations
@@ -214,7 +214,7 @@ pub struct ListOrganizationMembersArgs {
 pub struct OrganizationMemberArgs {
     #[command(flatten)]
     organization: OrganizationArgs,
-    /// Id or email address of the user
+    /// Id, email address or username of the user
     #[arg(value_name = "USER", value_parser = UserArgument::parse, help_heading = None::<&str>)]
     user: UserArgument,
 }

@@ -1,9 +1,10 @@
-//! A user on the command line: an id or an email address.
+//! A user on the command line: an id, an email address or a username.
 
-use hellojohn_api::operations::users::{SearchUsers, UserFilter};
-use hellojohn_client::ApiClient;
+use hellojohn_api::operations::users::{GetUserByUsername, SearchUsers, UserFilter, UsernameQuery};
+use hellojohn_client::{ApiClient, CallError};
 use hellojohn_control::Slug;
 use hellojohn_domain::accounts::email::Email;
+use hellojohn_domain::accounts::login_name::LoginName;
 use hellojohn_domain::accounts::user::UserId;
 
 use super::error::CommandError;
@@ -12,24 +13,39 @@ use super::error::CommandError;
 pub(super) enum UserArgument {
     Id(UserId),
     Email(Email),
+    Username(String),
 }
 
 impl UserArgument {
     pub(super) fn parse(text: &str) -> Result<Self, &'static str> {
-        match text.parse() {
-            Ok(id) => Ok(Self::Id(id)),
-            Err(_) => Email::parse(text).map(Self::Email).map_err(|_| "give a user's id or email address"),
+        match (text.parse(), Email::parse(text)) {
+            (Ok(id), _) => Ok(Self::Id(id)),
+            (_, Ok(email)) => Ok(Self::Email(email)),
+            _ if LoginName::parse(text).is_some() => Ok(Self::Username(text.to_owned())),
+            _ => Err("give a user's id, email address or username"),
         }
     }
 
     pub(super) async fn find_id(&self, api: &ApiClient, tenant: &Slug) -> Result<UserId, CommandError> {
         match self {
             Self::Id(id) => Ok(*id),
-            Self::Email(email) => find_by_email(api, tenant, email).await?.ok_or_else(|| {
-                CommandError::failed(format!("the tenant {tenant} has no user {}", email.as_str()))
+            Self::Email(email) => match find_by_email(api, tenant, email).await? {
+                Some(id) => Ok(id),
+                // An imported username can have the form of an email address. Nodes of version 0.3 refuse this request.
+                None => find_by_username(api, tenant, email.as_str()).await.map_err(|_| {
+                    CommandError::failed(format!("the tenant {tenant} has no user {}", email.as_str()))
+                }),
+            },
+            Self::Username(name) => find_by_username(api, tenant, name).await.map_err(|error| {
+                CommandError::from(error).while_doing(format!("cannot find the user {name}"))
             }),
         }
     }
+}
+
+async fn find_by_username(api: &ApiClient, tenant: &Slug, name: &str) -> Result<UserId, CallError> {
+    let query = UsernameQuery { username: name.to_owned() };
+    Ok(api.read(GetUserByUsername::call().tenant(tenant).query(&query)).await?.user.id)
 }
 
 pub(super) async fn find_by_email(

@@ -157,7 +157,7 @@ fn mistakes_on_the_command_line_are_usage_errors_on_standard_error() {
         "hellojohn admin clients put --tenant a w --for gitea",
         "hellojohn admin scopes put --tenant a",
         "hellojohn admin groups get --tenant a ..",
-        "hellojohn admin groups add --tenant a staff ann",
+        "hellojohn admin groups add --tenant a staff",
         "hellojohn admin clients put --tenant a w --allow staff --allow-everybody",
     ] {
         let ran = ran(line, &[]);

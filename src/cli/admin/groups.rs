@@ -136,7 +136,7 @@ pub struct RenameGroupArgs {
 pub struct GroupMemberArgs {
     #[command(flatten)]
     group: GroupArgs,
-    /// Ids or email addresses of up to 200 users
+    /// Ids, email addresses or usernames of up to 200 users
     #[arg(value_name = "USER", required = true, value_parser = UserArgument::parse, help_heading = None::<&str>)]
     users: Vec<UserArgument>,
 }

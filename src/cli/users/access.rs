@@ -17,7 +17,7 @@ use crate::user_argument::UserArgument;
 #[command(after_long_help = "Examples:
   hellojohn users access --tenant acme ann@example.com --client gitea")]
 pub struct CheckUserAccess {
-    /// Id or email address of the user
+    /// Id, email address or username of the user
     #[arg(value_name = "USER", value_parser = UserArgument::parse)]
     user: UserArgument,
     /// Client id of the application

@@ -43,7 +43,7 @@ pub struct BulkUsersArgs {
     /// disable, enable, add-to-group, remove-from-group, set-expiry, set-origin, invite or remove-from-organization
     #[arg(value_name = "ACTION", value_parser = parse_action)]
     action: BulkActionName,
-    /// Ids or email addresses of up to 1,000 users
+    /// Ids, email addresses or usernames of up to 1,000 users
     #[arg(value_name = "USER", value_parser = UserArgument::parse)]
     users: Vec<UserArgument>,
     /// Select the users whom this parameter of the search finds, such as domain=example.com; repeatable

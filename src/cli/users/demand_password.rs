@@ -18,7 +18,7 @@ use crate::user_argument::UserArgument;
   hellojohn users demand-password --tenant acme ann@example.com
   hellojohn users demand-password --tenant acme ann@example.com --withdraw")]
 pub struct DemandPasswordArgs {
-    /// Id or email address of the user
+    /// Id, email address or username of the user
     #[arg(value_name = "USER", value_parser = UserArgument::parse)]
     user: UserArgument,
     /// Let the user keep the present password

@@ -17,7 +17,7 @@ use crate::user_argument::UserArgument;
 
 #[derive(Debug, Args)]
 pub struct DeviceArgs {
-    /// Id or email address of the user
+    /// Id, email address or username of the user
     #[arg(value_name = "USER", value_parser = UserArgument::parse)]
     user: UserArgument,
     /// Remove the one with this id, and list the rest

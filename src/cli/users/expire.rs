@@ -24,7 +24,7 @@ use crate::user_argument::UserArgument;
   hellojohn users expire --tenant acme ann@example.com --role finance --until friday
   hellojohn users expire --tenant acme ann@example.com --never")]
 pub struct ExpireUserArgs {
-    /// Id or email address of the user
+    /// Id, email address or username of the user
     #[arg(value_name = "USER", value_parser = UserArgument::parse)]
     user: UserArgument,
     #[command(flatten)]

@@ -18,7 +18,7 @@ use crate::user_argument::UserArgument;
 #[command(after_long_help = "Examples:
   hellojohn users history --tenant acme ann@example.com")]
 pub struct ShowUserHistory {
-    /// Id or email address of the user
+    /// Id, email address or username of the user
     #[arg(value_name = "USER", value_parser = UserArgument::parse)]
     user: UserArgument,
     /// The cursor that the previous page has printed

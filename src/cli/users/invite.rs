@@ -18,7 +18,7 @@ use crate::user_argument::{UserArgument, find_by_email};
 #[command(after_long_help = "Examples:
   hellojohn users invite --tenant acme ann@example.com --group sales --client gitea --check-access")]
 pub struct InviteUserArgs {
-    /// Id or email address of the user
+    /// Id, email address or username of the user
     #[arg(value_name = "USER", value_parser = UserArgument::parse)]
     user: UserArgument,
     /// Group that the user joins; repeatable

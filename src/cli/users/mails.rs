@@ -19,7 +19,7 @@ use crate::user_argument::UserArgument;
   hellojohn users mails --tenant acme ann@example.com
   hellojohn users mails --tenant acme")]
 pub struct ShowMails {
-    /// Id or email address of the user
+    /// Id, email address or username of the user
     #[arg(value_name = "USER", value_parser = UserArgument::parse)]
     user: Option<UserArgument>,
     /// Tenant of the user

@@ -20,7 +20,7 @@ use crate::user_argument::UserArgument;
   hellojohn users origin --tenant acme ann@example.com
   hellojohn users origin --tenant acme hank@globex.example --to organization")]
 pub struct UserOriginArgs {
-    /// Id or email address of the user
+    /// Id, email address or username of the user
     #[arg(value_name = "USER", value_parser = UserArgument::parse)]
     user: UserArgument,
     /// The correct origin: tenant, organization or unknown

@@ -3,12 +3,12 @@
 use clap::Args;
 use hellojohn_api::operations::users::ResetUserMfa;
 use hellojohn_control::Slug;
-use hellojohn_domain::accounts::user::UserId;
 use serde_json::json;
 
 use crate::connection::ApiConnection;
 use crate::context::CommandContext;
 use crate::error::{CommandError, ExitKind};
+use crate::user_argument::UserArgument;
 
 /// Reset the MFA of a user who has lost the second factor
 ///
@@ -18,11 +18,11 @@ use crate::error::{CommandError, ExitKind};
 /// sessions and trusted devices.
 #[derive(Debug, Args)]
 #[command(after_long_help = "Examples:
-  hellojohn users reset-mfa 6f1c2a54-0000-4000-8000-000000000001 --tenant acme")]
+  hellojohn users reset-mfa ann@example.com --tenant acme")]
 pub struct ResetMfa {
-    /// Id of the user
-    #[arg(value_name = "USER_ID")]
-    user: UserId,
+    /// Id, email address or username of the user
+    #[arg(value_name = "USER", value_parser = UserArgument::parse)]
+    user: UserArgument,
     /// Tenant of the user
     #[arg(long, value_name = "SLUG", value_parser = Slug::parse)]
     tenant: Slug,
@@ -34,7 +34,8 @@ impl ResetMfa {
     pub(super) async fn run(&self, context: &mut CommandContext<'_>) -> Result<ExitKind, CommandError> {
         let Self { user, tenant, connection } = self;
         let api = connection.authorised(context).await?;
-        api.send(ResetUserMfa::call(user).tenant(tenant)).await.map_err(|error| {
+        let user = user.find_id(&api, tenant).await?;
+        api.send(ResetUserMfa::call(&user).tenant(tenant)).await.map_err(|error| {
             CommandError::from(error).while_doing(format!("cannot reset the second factor of {user}"))
         })?;
         let done = json!({ "user_id": user, "mfa": "removed" });

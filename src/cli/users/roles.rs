@@ -20,7 +20,7 @@ use crate::user_argument::UserArgument;
   hellojohn users roles --tenant acme ann@example.com
   hellojohn users roles --tenant acme ann@example.com --add sys:tenant-admin --for 4h")]
 pub struct UserRolesArgs {
-    /// Id or email address of the user
+    /// Id, email address or username of the user
     #[arg(value_name = "USER", value_parser = UserArgument::parse)]
     user: UserArgument,
     /// Role or group to add; repeatable

@@ -16,7 +16,7 @@ use crate::user_argument::UserArgument;
 #[command(after_long_help = "Examples:
   hellojohn users terms --tenant acme ann@example.com")]
 pub struct ShowUserTerms {
-    /// Id or email address of the user
+    /// Id, email address or username of the user
     #[arg(value_name = "USER", value_parser = UserArgument::parse)]
     user: UserArgument,
     /// Tenant of the user

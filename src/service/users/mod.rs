@@ -41,6 +41,7 @@ use hellojohn_cluster::{ControlPlane, Sealing};
 use hellojohn_control::{ClientId, Slug, TenantEntry};
 use hellojohn_crypto::hash_pool::HashPool;
 use hellojohn_crypto::subject_key::SubjectHasher;
+use hellojohn_domain::accounts::login_name::LoginName;
 use hellojohn_domain::accounts::user::{User, UserId};
 use hellojohn_domain::runtime::clock::Clock;
 use hellojohn_domain::runtime::opaque_arc::OpaqueArc;
@@ -124,6 +125,23 @@ impl UserService {
         let user = find_user(&mut work, id).await?;
         work.commit().await?;
         Ok(user)
+    }
+
+    /// The account with this username, or with this attribute in its place.
+    ///
+    /// # Errors
+    /// `tenant_not_found`, `user_not_found`, `storage_unavailable`.
+    pub async fn read_user_by_name(&self, by: &Administrator, tenant: &Slug, typed: &str) -> Result<User> {
+        let entry = self.entry(by, tenant)?;
+        let not_found = || {
+            let detail = format!("the tenant {tenant} has no user with this username; check its spelling");
+            Error::new(Code::UserNotFound).detail(detail)
+        };
+        let name = LoginName::parse(typed).ok_or_else(not_found)?;
+        let mut work = self.0.stores.read(&entry.tenant).await?;
+        let user = work.usernames().find_user(&name).await?;
+        work.commit().await?;
+        user.ok_or_else(not_found)
     }
 
     /// Deletes an account with all its data.

@@ -113,6 +113,7 @@ impl GeneratedClient {
         self.world
             .sql("UPDATE users SET id = '6f1c2a54-0000-4000-8000-000000000001' WHERE email = 'ann@example.com'")
             .await;
+        self.world.sql("UPDATE users SET username = 'ann' WHERE email = 'ann@example.com'").await;
         self.world.sql("DELETE FROM organizations").await;
         self.world
             .sql(

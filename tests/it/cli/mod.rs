@@ -9,3 +9,4 @@ mod login;
 mod presets;
 mod recommended;
 mod seed;
+mod usernames;

@@ -101,7 +101,7 @@ async fn a_second_factor_is_removed_from_the_command_line() {
     world.login("acme", "ann@example.com").await;
     for (words, code, why) in [
         (format!("hellojohn users reset-mfa {id} --tenant local"), 1, "user_not_found"),
-        ("hellojohn users reset-mfa ann@example.com --tenant acme".to_owned(), 2, "USER_ID"),
+        ("hellojohn users reset-mfa nobody --tenant acme".to_owned(), 1, "has no user"),
     ] {
         let refused = ran_with(&url, directory.path(), &words, &env).await;
         assert_eq!(refused.code, code, "{}", refused.err);

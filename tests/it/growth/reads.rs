@@ -139,6 +139,7 @@ const NO_FILTERS: [&str; 4] = ["tenant_id", "consistency", "limit", "after"];
 
 /// What a route needs in its query, beside the tenant.
 const NEEDED_QUERIES: &[(&str, &str)] = &[
+    ("/v1/admin/users/by-username", "username=veteran"),
     ("/v1/admin/users/{user_id}/access", "client_id=web"),
     ("/v1/admin/users/{user_id}/claims", "client_id=web"),
     ("console /tenants/{slug}/do/{id}", "of=half"),
@@ -258,6 +259,9 @@ impl<'a> RouteVisitor<'a> {
     async fn log_in(installation: &'a mut AgedInstallation) -> Self {
         let user = installation.read_text("SELECT pg_temp.aged_id('user', 1)::text").await;
         let organization = installation.read_text("SELECT pg_temp.aged_id('organization', 0)::text").await;
+        installation
+            .execute("UPDATE users SET username = 'veteran' WHERE id = pg_temp.aged_id('user', 1)")
+            .await;
         let world = &installation.world;
         let changes = world.get("/v1/admin/changes?tenant_id=acme", &world.root()).await.json();
         let (administrator, _) = Box::pin(world.in_console("local", "root@example.com")).await;

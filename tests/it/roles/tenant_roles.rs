@@ -194,9 +194,14 @@ async fn request(world: &World, route: &RouteSpec, token: &str, tenant: &str, us
     };
     let body = if route.verb.mutates() { body.to_string() } else { String::new() };
     let client = if path.ends_with("/access") || path.ends_with("/claims") { "&client_id=web" } else { "" };
+    let name = if path.ends_with("/by-username") { "&username=ann" } else { "" };
     // Unchecked, because some routes ignore the parameter.
-    let request =
-        call(route.verb.method().as_str(), &format!("{path}?tenant_id={tenant}{client}"), Some(token), &body);
+    let request = call(
+        route.verb.method().as_str(),
+        &format!("{path}?tenant_id={tenant}{client}{name}"),
+        Some(token),
+        &body,
+    );
     send_unchecked(&world.router, request).await
 }
 

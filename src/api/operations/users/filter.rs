@@ -17,6 +17,13 @@ pub(super) const CUSTOM_FILTER: Parameter =
          as in `custom.team=blue`. A request can have 16 of these filters.",
     );
 
+#[derive(Debug, Serialize, Deserialize, JsonSchema)]
+pub struct UsernameQuery {
+    /// A username, or the custom attribute `preferred_username`. Case and Unicode form do not matter, but accents do.
+    #[schemars(extend("example" = "ann"))]
+    pub username: String,
+}
+
 // The values are texts, because a form sends an empty one for each filter that is not set.
 #[derive(Debug, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]

@@ -9,7 +9,7 @@ pub use self::account::{
     UserAnswer, UserBody, UserPatch, UserSearchPage, UserSummary,
 };
 use self::filter::CUSTOM_FILTER;
-pub use self::filter::UserFilter;
+pub use self::filter::{UserFilter, UsernameQuery};
 pub use self::logins::{
     AccountLink, EndedSessions, SessionBody, UserFactors, UserLinks, UserPasskey, UserPasskeys,
 };
@@ -60,6 +60,19 @@ operations! {
     GetUser(user_id: USER_ID) = Get "/v1/admin/users/{user_id}" {
         tag: "users", plane: User, guard: Auth::FIND_USERS,
         parameters: [TENANT_ID],
+        response: UserAnswer,
+        statuses: [200: USER],
+        codes: [TenantNotFound, UserNotFound, TenantDbMissing, TenantDbError],
+    }
+
+    /// Get an account by its username
+    ///
+    /// The name is compared as at a login, also if the tenant has no login by username. If several users have it in
+    /// different spellings, only the stored spellings find them.
+    GetUserByUsername() = Get "/v1/admin/users/by-username" {
+        tag: "users", plane: User, guard: Auth::FIND_USERS,
+        parameters: [TENANT_ID],
+        query: UsernameQuery,
         response: UserAnswer,
         statuses: [200: USER],
         codes: [TenantNotFound, UserNotFound, TenantDbMissing, TenantDbError],

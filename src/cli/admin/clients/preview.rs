@@ -15,7 +15,7 @@ use crate::user_argument::UserArgument;
 pub struct PreviewClientArgs {
     #[command(flatten)]
     client: ClientArgs,
-    /// Id or email address of the user
+    /// Id, email address or username of the user
     #[arg(long, value_name = "USER", value_parser = UserArgument::parse)]
     user: UserArgument,
     /// Scope that the application requests; repeatable. Default: the client's scopes

@@ -23,15 +23,15 @@ use hellojohn_api::operations::rbac::{GetUserAccess, PreviewUserClaims};
 use hellojohn_api::operations::receipt::GetUserReceipt;
 use hellojohn_api::operations::users::{
     CreateUser, DeleteUser, DisableUser, EditUser, EnableUser, EndUserSession, EndUserSessions, GetUser,
-    GetUserMfa, Invitation, InvitationLink, InviteUser, ListUserLinks, ListUserPasskeys, ListUserSessions,
-    NewUser, RemoveUserLink, RemoveUserPasskey, ResetUserMfa, SearchUsers, UnlockUser, UserAnswer, UserBody,
-    UserPatch,
+    GetUserByUsername, GetUserMfa, Invitation, InvitationLink, InviteUser, ListUserLinks, ListUserPasskeys,
+    ListUserSessions, NewUser, RemoveUserLink, RemoveUserPasskey, ResetUserMfa, SearchUsers, UnlockUser,
+    UserAnswer, UserBody, UserPatch, UsernameQuery,
 };
 use hellojohn_domain::accounts::user::{User, UserId};
 use hellojohn_service::audit::Administrator;
 use hellojohn_service::users::UserService;
 
-use crate::server::extract::{Extracted, JsonBody, OptionalJsonBody, QueryTenant, Segment};
+use crate::server::extract::{Extracted, JsonBody, OptionalJsonBody, Query, QueryTenant, Segment};
 use crate::server::router::TypedResponse;
 use crate::server::state::AppState;
 use crate::{ApiResult, Surface};
@@ -42,6 +42,7 @@ pub(super) fn surface() -> Surface<AppState> {
         .serve(CreateUser, create)
         .serve(ExportUsers, export::export)
         .serve(GetUser, get)
+        .serve(GetUserByUsername, get_by_username)
         .serve(EditUser, edit)
         .serve(DeleteUser, delete)
         .serve(DisableUser, status::disable)
@@ -112,6 +113,15 @@ async fn get(
     Segment(id): Segment<UserId>,
 ) -> ApiResult<Json<UserAnswer>> {
     Ok(user_response(users.read_user(&by, &tenant, id).await?))
+}
+
+async fn get_by_username(
+    State(users): State<UserService>,
+    Extracted(by): Extracted<Administrator>,
+    QueryTenant(tenant): QueryTenant,
+    Query(query): Query<UsernameQuery>,
+) -> ApiResult<Json<UserAnswer>> {
+    Ok(user_response(users.read_user_by_name(&by, &tenant, &query.username).await?))
 }
 
 async fn edit(
