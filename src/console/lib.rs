@@ -117,6 +117,7 @@ pub fn surface() -> Surface<ConsoleState> {
         .form("/tenants/{slug}/database", EVERY_WRITE, tenants::tenant_database::show)
         .form("/search", Never, frame::search::search)
         .form("/tenants", Never, tenants::tenant_list::list)
+        .page(Get, "/tenants/{slug}/pick/{id}", Administrator, forms::picker::list_options)
         .page(Get, "/tenants/{slug}/overview", Administrator, tenants::overview::show)
         .form("/tenants/{slug}/look", ToWrite(tenants::settings::changes_access), tenants::look::edit)
         .page(Get, "/tenants/{slug}/look/colors", Administrator, tenants::look::colors)

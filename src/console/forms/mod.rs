@@ -9,5 +9,7 @@ pub(crate) mod fields;
 pub(crate) mod form;
 mod form_errors;
 pub(crate) mod form_values;
+pub(crate) mod new_names;
+pub(crate) mod picker;
 pub(crate) mod steps;
 mod suggestions;

@@ -1,12 +1,8 @@
-//! The groups and applications that forms offer, and the names that the visitor has chosen.
+//! The groups and applications that forms offer.
 
-use std::collections::BTreeSet;
-use std::sync::Arc;
-
-use hellojohn_api::operations::groups::ListGroups;
 use hellojohn_control::documents::{Client, Tenant, TenantApi};
 use hellojohn_control::{TenantEntry, field};
-use hellojohn_service::{AdminTask, Code, Error};
+use hellojohn_service::AdminTask;
 use serde_json::{Value, json};
 
 use super::fields::FormField;
@@ -42,14 +38,6 @@ pub(super) fn suggestions_for(field: &FormField, entry: Option<&TenantEntry>) ->
 }
 
 impl VisitParts {
-    /// The configuration of this page's tenant, if the visitor may see its groups.
-    pub(crate) async fn tenant_entry(&self) -> Result<Arc<TenantEntry>, ApiProblem> {
-        // The call checks the rights, and waits until this node has the visitor's last write.
-        self.send(ListGroups::call(&self.slug).limit(1)).await?;
-        let view = self.app().control_plane.plane().view();
-        Ok(view.tenant(&self.tenant()?).cloned().ok_or_else(|| Error::new(Code::TenantNotFound))?)
-    }
-
     /// The value `known` of templates.
     pub(crate) async fn suggestions(&self) -> Result<Value, ApiProblem> {
         let entry = self.tenant_entry().await?;
@@ -57,14 +45,5 @@ impl VisitParts {
         let most_clients = if self.rights().may(AdminTask::Read) { MAX_SUGGESTIONS } else { 0 };
         let clients: Vec<_> = entry.clients.keys().take(most_clients).collect();
         Ok(json!({"groups": groups, "clients": clients}))
-    }
-
-    /// The groups or roles in all fields of this name. Commas separate them, because no role contains one.
-    pub(crate) fn role_names(&self, field: &str) -> BTreeSet<&str> {
-        self.values(field)
-            .flat_map(|text| text.split(','))
-            .map(str::trim)
-            .filter(|name| !name.is_empty())
-            .collect()
     }
 }

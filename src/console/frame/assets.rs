@@ -8,10 +8,14 @@ macro_rules! styles {
     ($($name:literal,)+) => { concat!($(include_str!(concat!("../styles/", $name, ".css"))),+) };
 }
 
-/// Each file gets a block of its own, so that their names do not meet.
+/// Each file gets a block of its own, so that their names do not meet. They share the function `listBox`.
 macro_rules! scripts {
     ($($name:literal,)+) => {
-        concat!("'use strict';", $("{", include_str!(concat!("../scripts/", $name, ".js")), "}"),+)
+        concat!(
+            "'use strict';",
+            include_str!("../scripts/list_box.js"),
+            $("{", include_str!(concat!("../scripts/", $name, ".js")), "}"),+
+        )
     };
 }
 
@@ -25,6 +29,7 @@ pub(super) const STYLE: &str = styles! {
     "connections",
     "connect",
     "forms",
+    "picker",
     "history",
     "users",
     "look",
@@ -39,6 +44,7 @@ pub(super) const SCRIPT: &str = scripts! {
     "live",
     "local_time",
     "panels",
+    "picker",
     "select_all",
     "../../http/pages/templates/table",
     "look",

@@ -3,6 +3,7 @@
 pub(crate) mod api;
 mod assets;
 mod confirmation;
+pub(crate) mod finder;
 pub(crate) mod icons;
 pub(crate) mod kept_form;
 pub(crate) mod login;

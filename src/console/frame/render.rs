@@ -1,5 +1,6 @@
 //! Renders the console's pages: a template with escaped values, in the frame that all pages share.
 
+use std::collections::BTreeMap;
 use std::sync::{Arc, LazyLock};
 
 use axum::http::{HeaderValue, StatusCode, header};
@@ -122,6 +123,8 @@ const TEMPLATES: &[(&str, &str)] = templates![
     "person_mails",
     "person_profile",
     "person_terms",
+    "picker",
+    "picker_options",
     "problem",
     "provider",
     "provisioning_trial",
@@ -285,6 +288,8 @@ impl VisitParts {
             // A form that comes again is posted to the URL that told of the last success.
             "done": if self.is_post() { "" } else { self.value("done") },
             "confirmed": self.read_confirmation(),
+            "new_names": self.new_names(),
+            "unknown_names": self.unknown_names.get().unwrap_or(&BTreeMap::new()),
             "node": self.app().control_plane.plane().node().name(),
             "request_id": self.requester.request_id,
             "me": user.map(|user| login.map_or(user.principal.subject.as_str(), |login| login.user.label())),

@@ -1,5 +1,6 @@
 //! A request to the console: who makes it and what it says, and the checks in front of every page.
 
+use std::collections::BTreeMap;
 use std::ops::Deref;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Mutex, OnceLock};
@@ -34,6 +35,7 @@ use super::write_summary::WriteSummary;
 use crate::forms::access_question::AccessQuestion;
 use crate::forms::day_picker::join_days_and_times;
 use crate::forms::form;
+use crate::forms::new_names::UnknownName;
 use crate::users::list::FILTERS;
 use crate::{ConsoleState, Shown};
 
@@ -110,6 +112,8 @@ pub(crate) struct VisitParts {
     pub(super) needs_login: AtomicBool,
     /// What the writes of this request have changed, and what the one that needs a login would change.
     pub(super) summary: Mutex<WriteSummary>,
+    /// The names for which the form was refused. Their pickers ask about them.
+    pub(crate) unknown_names: OnceLock<BTreeMap<String, UnknownName>>,
     /// The log index of a write in this request; 0 without one.
     pub(crate) written: AtomicU64,
     /// What a write of this request would do to access, if the visitor must confirm that first.
@@ -169,6 +173,7 @@ pub(crate) async fn answer(
         is_recent: OnceLock::new(),
         needs_login: AtomicBool::new(false),
         summary: Mutex::default(),
+        unknown_names: OnceLock::new(),
         written: AtomicU64::new(0),
         question: OnceLock::new(),
         is_confirmed: false,

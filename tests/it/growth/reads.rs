@@ -114,6 +114,7 @@ const PATH_VALUES: &[(&str, &[&str])] = &[
     ("email", &["scopes"]),
     ("wiki", &["apis"]),
     ("department", &["attributes"]),
+    ("user", &["pick"]),
     ("gitea", &["connect"]),
     ("delete_group", &["do"]),
     ("Users", &["v2"]),
