@@ -162,7 +162,7 @@ pub struct BulkAction {
     pub done: u64,
     /// How many of those it has changed, or would change.
     pub changed: u64,
-    /// The first ten of the selected users.
+    /// The first ten of the selected users. A dry run begins with those whom it would change.
     pub users: Vec<BulkActionUser>,
     pub skipped: Vec<SkippedUsers>,
     /// Null unless it has ended before its last user. The changes until then stay.

@@ -187,17 +187,23 @@ impl UpkeepService {
         users: &[UserId],
         deadline: Instant,
     ) -> Result<BulkAction> {
-        let (mut outcome, mut done) = (BulkOutcome::new(users), 0);
+        let (mut outcome, mut done) = (BulkOutcome::default(), 0);
+        let (mut changed, mut skipped) = (Vec::new(), Vec::new());
         let mut work = self.stores.read(&step.entry.tenant).await?;
         for id in &users[..users.len().min(MAX_EXAMINED)] {
             if let Some(reason) = Box::pin(step.predict(&mut work, *id, self.plane.now())).await? {
                 outcome.note_skip(*id, reason);
+                skipped.push(*id);
+            } else {
+                changed.push(*id);
             }
             done += 1;
             if Instant::now() >= deadline {
                 break;
             }
         }
+        // Otherwise a repeated action would name only users who need no change.
+        outcome.first = BulkOutcome::new(&[changed, skipped].concat()).first;
         show_action(&mut work, step.change, outcome, [done, users.len() as u64]).await
     }
 
