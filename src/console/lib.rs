@@ -238,16 +238,21 @@ pub fn surface() -> Surface<ConsoleState> {
         .page(Get, "/tenants/{slug}/connect", Administrator, applications::connect_tiles::show)
         .form("/tenants/{slug}/connect/workload", EVERY_WRITE, applications::workloads::connect)
         .form("/tenants/{slug}/connect/{id}", EVERY_WRITE, applications::connect::connect)
-        .form("/tenants/{slug}/people", ToWrite(users::list::changes_access), users::list::list)
+        .form("/tenants/{slug}/people", ToWrite(users::actions::needs_recent_login), users::list::list)
         .form(
             "/tenants/{slug}/people/{id}",
             ToWrite(users::user_page::changes_access),
             users::user_page::show,
         )
+        .form(
+            "/tenants/{slug}/people/{id}/expiry",
+            ToWrite(users::role_expiry::changes_access),
+            users::role_expiry::edit,
+        )
         .page(Get, "/tenants/{slug}/people/{id}/receipt", Administrator, users::receipt::show)
         .page(Get, "/tenants/{slug}/people/{id}/data", Administrator, users::data_export::download)
         .form("/tenants/{slug}/invite", ToWrite(users::invite::shows_links), users::invite::invite)
-        .form("/tenants/{slug}/groups", Never, users::groups::list)
+        .form("/tenants/{slug}/groups", Never, users::group_list::list)
         .form("/tenants/{slug}/groups/{id}", ToWrite(users::groups::changes_access), users::groups::edit)
         .page(Get, "/tenants/{slug}/webhooks", Administrator, tenants::webhooks::list)
         .form("/tenants/{slug}/webhooks/_new", EVERY_WRITE, tenants::webhooks::edit)

@@ -25,11 +25,15 @@ impl VisitParts {
         name: &str,
         read: fn(&LocalCalendar, TypedTime) -> Timestamp,
     ) -> Option<String> {
-        let text = self.given(name)?;
-        Some(match text.parse() {
+        self.given(name).map(|text| self.read_day(text, read))
+    }
+
+    /// The same for the value of a table's filter.
+    pub(crate) fn read_day(&self, text: String, read: fn(&LocalCalendar, TypedTime) -> Timestamp) -> String {
+        match text.parse() {
             Ok(typed) => read(&self.calendar(), typed).to_string(),
             Err(_) => text,
-        })
+        }
     }
 }
 

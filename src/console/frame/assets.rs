@@ -45,7 +45,6 @@ pub(super) const SCRIPT: &str = scripts! {
     "local_time",
     "panels",
     "picker",
-    "select_all",
     "../../http/pages/templates/table",
     "look",
     "submit_once",

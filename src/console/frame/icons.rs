@@ -38,7 +38,6 @@ const PATHS: &[(&str, &str)] = &[
         "settings",
         "M3 7h9M18 7h3M3 17h3M12 17h9M12 7a3 3 0 1 0 6 0a3 3 0 1 0-6 0M6 17a3 3 0 1 0 6 0a3 3 0 1 0-6 0",
     ),
-    ("sort", "M12 5v14M6 13l6 6 6-6"),
     ("spa", "M3 4h18v16H3zM3 9h18"),
     ("switch", "M8 9l4-4 4 4M8 15l4 4 4-4"),
     ("tenants", "M12 3l9 5-9 5-9-5zM3 15l9 5 9-5"),

@@ -36,7 +36,6 @@ use crate::forms::access_question::AccessQuestion;
 use crate::forms::day_picker::join_days_and_times;
 use crate::forms::form;
 use crate::forms::new_names::UnknownName;
-use crate::users::list::FILTERS;
 use crate::{ConsoleState, Shown};
 
 /// How long reads wait for the visitor's last write. After that every working node has it.
@@ -45,7 +44,7 @@ const INDEX_LIFE: Duration = Duration::from_secs(30);
 const TIME_TO_SHOW_PROBLEM: Duration = Duration::from_millis(500);
 /// The hidden field of every form.
 const FORM_TOKEN: &str = "form_token";
-/// The parameters that say what a page shows. A posted form takes only these and the [`FILTERS`] from the query, because browsers
+/// The parameters that say what a page shows. A posted form takes only these from the query, because browsers
 /// post to the page's URL, and a stranger's link must not add fields.
 const PAGE_PARAMETERS: [&str; 8] = ["cursor", "kind", "link", "new", "of", "only", "tab", "tenant_id"];
 
@@ -153,11 +152,11 @@ pub(crate) async fn answer(
     let mut values = form.as_mut().map(std::mem::take).unwrap_or_default();
     let posted = if parts.method == Method::POST { values.len() } else { 0 };
     let query = parts.uri.query().unwrap_or_default();
-    values.extend(form_urlencoded::parse(query.as_bytes()).into_owned().filter(|(name, _)| {
-        parts.method != Method::POST
-            || PAGE_PARAMETERS.contains(&name.as_str())
-            || FILTERS.contains(&name.as_str())
-    }));
+    values.extend(
+        form_urlencoded::parse(query.as_bytes())
+            .into_owned()
+            .filter(|(name, _)| parts.method != Method::POST || PAGE_PARAMETERS.contains(&name.as_str())),
+    );
     join_days_and_times(&mut values);
     let (slug, id) = (named("slug"), named("id"));
     let mut visit = VisitParts {

@@ -7,7 +7,7 @@ const localize = () => {
   for (const time of document.querySelectorAll("time")) {
     if (time.title || !time.dateTime.includes("T")) continue;
     time.title = time.textContent;
-    const format = time.closest(".events, .line, .nodes") ? withSeconds : time.closest("td.day") ? dayOnly : withMinutes;
+    const format = time.closest(".events, .line, .nodes") ? withSeconds : time.closest(".day") ? dayOnly : withMinutes;
     time.textContent = format.format(new Date(time.dateTime));
   }
 };

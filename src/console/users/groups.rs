@@ -1,136 +1,150 @@
-//! The groups and roles of a tenant, and the members of one group.
+//! A group's page: its members, the applications that allow it, and its settings.
 
 use std::collections::BTreeSet;
 
-use hellojohn_api::PageOf;
 use hellojohn_api::operations::groups::{
-    ChangeGroupMembers, GetGroup, GroupMember, GroupMemberChange, GroupRename, ListGroupMembers, PutGroup,
-    RenameGroup,
+    ChangeGroupMembers, GetGroup, GroupMemberChange, GroupRename, PutGroup, RenameGroup,
 };
-use hellojohn_api::operations::rbac::{CountedRole, ListRoles, RoleListQuery};
 use hellojohn_api::operations::tenants::GetTenant;
 use hellojohn_api::operations::users::{SearchUsers, UserBody, UserFilter};
 use hellojohn_control::documents::{Group, Tenant};
 use hellojohn_control::{TenantEntry, field};
 use hellojohn_domain::accounts::email::Email;
-use hellojohn_domain::control_plane::config_warnings::{ConfigWarning, find_warnings};
+use hellojohn_domain::control_plane::config_warnings::find_warnings;
 use hellojohn_domain::roles::role::Role;
 use hellojohn_domain::values::recipients::parse_recipients;
+use hellojohn_http::pages::table::ListLayout;
 use hellojohn_service::{AdminTask, Error, WriteCondition};
-use serde::Serialize;
 use serde_json::{Value, json};
 
+use super::actions::{BULK, needs_recent_login};
+use super::table::{USER_ORDERS, UserTable};
 use crate::Shown;
 use crate::audit::names::client_label;
 use crate::forms::day_picker::read_expiry;
-use crate::forms::editor::{Editor, FormView};
+use crate::forms::editor::Editor;
 use crate::forms::fields::GROUP;
 use crate::frame::api::{ApiProblem, ApiReply, segment};
 use crate::frame::visit::{Visit, VisitParts, go_to};
 
 /// Most email addresses in one form. The API adds as many users in one transaction.
 const MAX_PASTED: usize = 200;
-/// The list stops counting a group's members here.
-const MAX_COUNTED: u32 = 1000;
 
-#[derive(Serialize)]
-struct RoleLine {
-    name: String,
-    holders: String,
-    group: Option<Group>,
-}
+const GROUP_MEMBERS: ListLayout = ListLayout {
+    name: "members",
+    orders: USER_ORDERS,
+    csv: &[
+        "name",
+        "account.email",
+        "state",
+        "summary.group.expires_at",
+        "summary.group.sources",
+        "account.last_login_at",
+        "id",
+    ],
+    ..ListLayout::PLAIN
+};
 
-#[derive(Serialize)]
-struct GroupView<'a> {
-    warnings: Vec<ConfigWarning<'a>>,
-    form: FormView,
-    page: PageOf<GroupMember>,
-    emails: &'a str,
-    until: &'a str,
-    new_name: &'a str,
-    clients: Vec<(&'a str, &'a str)>,
-}
+const ALLOWING_CLIENTS: ListLayout = ListLayout {
+    name: "applications",
+    searched: &["name", "client_id"],
+    orders: &["name_asc", "client_id_asc"],
+    csv: &["name", "client_id", "through"],
+    ..ListLayout::PLAIN
+};
 
 /// The path of a group's page below its tenant.
 pub(super) fn group_path(name: &str) -> String {
     format!("/groups/{}", segment(name))
 }
 
-/// Lists groups and roles, and makes a group.
-pub(crate) async fn list(visit: Visit) -> Shown {
-    let (name, description) = (visit.value("name"), visit.value("description"));
-    let mut problem = None;
-    if visit.is_post() {
-        let path = group_path(name);
-        let group = field!(Group.description).patch(json!(visit.given("description")));
-        match visit.call(PutGroup::call(&visit.slug, name).patch(group).untyped, WriteCondition::Absent).await
-        {
-            Ok(_) => return go_to(&visit.tenant_page(&format!("{path}?done=created"))),
-            Err(refusal) => problem = Some(refusal),
-        }
-    }
-    if visit.is_post() || !visit.value("new").is_empty() {
-        visit.rights().check_task(AdminTask::Manage)?;
-        return visit.show_again(
-            "new_group",
-            json!({"name": name, "description": description}),
-            problem.as_ref(),
-        );
-    }
-    let entry = visit.tenant_entry().await?;
-    let call = ListRoles::call().tenant(&visit.slug).cursor(visit.value("cursor"));
-    let roles =
-        visit.read(call.query(&RoleListQuery { search: None, count_up_to: Some(MAX_COUNTED) })).await?;
-    let line = |role: CountedRole| RoleLine {
-        group: entry.tenant.settings.groups.get(&role.name).cloned(),
-        holders: format!("{}{}", role.holders, if role.holders == i64::from(MAX_COUNTED) { "+" } else { "" }),
-        name: role.name,
-    };
-    let page = PageOf { items: roles.items.into_iter().map(line).collect(), next_cursor: roles.next_cursor };
-    visit.show("groups", json!({"page": page, "total": entry.tenant.settings.groups.len()}))
-}
-
-/// Shows a group, and takes the forms that change it and its members.
+/// Shows a tab of a group, and takes the forms that change the group and its members.
 pub(crate) async fn edit(visit: Visit) -> Shown {
     let editor = Editor::new(&visit, &GROUP)
         .at(&field!(Tenant.settings.groups[&visit.id]).dotted())
-        .without(&["renamedFrom"])
-        .section("", &["description", "roles", "default", "approvers", "approvalSeconds"])
-        .rest();
-    let (below, mut problem) = (group_path(&visit.id), None);
-    if visit.is_post() && is_rename(&visit) {
-        match rename(&visit).await {
-            Ok(path) => return go_to(&visit.tenant_page(&format!("{path}?done=saved"))),
-            Err(refusal) => problem = Some(refusal),
-        }
-    } else if visit.is_post() {
-        let changed = match (visit.value("emails"), visit.value("remove")) {
-            ("", "") => editor.save(PutGroup::call(&visit.slug, &visit.id).patch(editor.patch())).await,
-            ("", user) => remove_member(&visit, user).await,
-            (pasted, _) => add_pasted(&visit, pasted).await,
-        };
-        match changed {
-            Ok(_) => return go_to(&visit.tenant_page(&format!("{below}?done=saved"))),
-            Err(refusal) => problem = Some(refusal),
-        }
-    }
+        .section("", &["description", "roles", "default", "approvers", "approvalSeconds"]);
+    let (page, tab) = (visit.tenant_page(&group_path(&visit.id)), choose_tab(&visit));
+    // For a name that is no group, this ends the request before an action or a download.
     let stored = visit.send(GetGroup::call(&visit.slug, &visit.id)).await?;
-    let form = editor.view(&stored.body, stored.revision, problem.as_ref());
-    let page =
-        visit.read(ListGroupMembers::call(&visit.slug, &visit.id).cursor(visit.value("cursor"))).await?;
+    let fixed = UserFilter { member_of: Some(visit.id.clone()), ..UserFilter::default() };
+    let members = UserTable::new(&visit, &GROUP_MEMBERS, &page, fixed);
+    let response = match tab {
+        "members" => members.respond().await,
+        _ if visit.is_post() => Some(Box::pin(save(&visit, &editor, &page)).await),
+        _ => None,
+    };
+    let mut problem = match response {
+        Some(Ok(response)) => return Ok(response),
+        Some(Err(refusal)) => Some(refusal),
+        None => None,
+    };
     let (entry, may_read) = (visit.tenant_entry().await?, visit.rights().may(AdminTask::Read));
+    let groups = &entry.tenant.settings.groups;
     let is_warned = may_read && entry.tenant.default_groups().contains(&visit.id.as_str());
     let tenant = if is_warned { visit.send(GetTenant::call(&visit.slug)).await?.body } else { Value::Null };
-    let values = GroupView {
-        warnings: find_warnings(&tenant, None),
-        form,
-        page,
-        emails: visit.value("emails"),
-        until: visit.value("until"),
-        new_name: visit.value("new_name"),
-        clients: if may_read { clients_that_allow(&entry, &visit.id) } else { Vec::new() },
-    };
+    let mut values = json!({
+        "page": page,
+        "tab": tab,
+        "warnings": find_warnings(&tenant, None),
+        "description": groups.get(&visit.id).map(|group| &group.description),
+        "is_included": groups.values().flat_map(|group| &group.roles).any(|role| role.as_str() == visit.id),
+        "emails": visit.value("emails"),
+        "until": visit.value("until"),
+        "new_name": visit.value("new_name"),
+    });
+    match tab {
+        "members" => values["users"] = members.read(&mut problem).await?,
+        "applications" => {
+            visit.rights().check_task(AdminTask::Read)?;
+            let mut table = visit.table_at(&ALLOWING_CLIENTS, &format!("{page}?tab=applications"));
+            table.set_all(list_allowing_clients(&entry, &visit.id));
+            if table.wants_csv() {
+                return Ok(table.csv(ALLOWING_CLIENTS.name));
+            }
+            values["table"] = json!(table);
+        }
+        "settings" => {
+            // After a conflict, the form must show the other administrator's change.
+            let stored = if problem.is_some() {
+                visit.send(GetGroup::call(&visit.slug, &visit.id)).await?
+            } else {
+                stored
+            };
+            values["form"] = json!(editor.view(&stored.body, stored.revision, problem.as_ref()));
+        }
+        _ => {}
+    }
     visit.show_again("group", values, problem.as_ref())
+}
+
+/// The tab of the posted form, or the one that the query names. `add` is the form for new members.
+fn choose_tab(visit: &VisitParts) -> &'static str {
+    if !visit.is_post() {
+        ["add", "applications", "settings"]
+            .into_iter()
+            .find(|tab| *tab == visit.value("tab"))
+            .unwrap_or("members")
+    } else if !visit.value(BULK).is_empty() {
+        "members"
+    } else if visit.values("emails").next().is_some() {
+        "add"
+    } else {
+        "settings"
+    }
+}
+
+/// Takes the form for new members, or one of the settings.
+async fn save(visit: &Visit, editor: &Editor<'_>, page: &str) -> Shown {
+    if choose_tab(visit) == "add" {
+        add_pasted(visit, visit.value("emails")).await?;
+        go_to(&format!("{page}?done=saved"))
+    } else if is_rename(visit) {
+        let path = rename(visit).await?;
+        go_to(&visit.tenant_page(&format!("{path}?done=saved")))
+    } else {
+        editor.save(PutGroup::call(&visit.slug, &visit.id).patch(editor.patch())).await?;
+        go_to(&format!("{page}?tab=settings&done=saved"))
+    }
 }
 
 fn is_rename(visit: &VisitParts) -> bool {
@@ -154,22 +168,13 @@ pub(super) async fn change_members(
     visit.send(ChangeGroupMembers::call(&visit.slug, group).body(change)).await
 }
 
-async fn remove_member(visit: &Visit, user: &str) -> Result<ApiReply, ApiProblem> {
-    let remove = visit.parse_field("remove", &json!([user]))?;
-    change_members(visit, &visit.id, &GroupMemberChange { remove, ..GroupMemberChange::default() }).await
-}
-
 /// Adds all users or none, so that a mistyped address is noticed.
 async fn add_pasted(visit: &Visit, pasted: &str) -> Result<ApiReply, ApiProblem> {
     visit.rights().check_task(AdminTask::ManageUsers)?;
     let (addresses, until) = (parse_recipients(pasted), read_expiry(visit, "until")?);
-    if addresses.len() > MAX_PASTED {
-        return Err(Error::invalid_field(
-            "emails",
-            "too_many",
-            format!("add at most {MAX_PASTED} users at a time"),
-        )
-        .into());
+    if !(1..=MAX_PASTED).contains(&addresses.len()) {
+        let why = format!("enter 1 to {MAX_PASTED} email addresses");
+        return Err(Error::invalid_field("emails", "invalid_value", why).into());
     }
     let (mut ids, mut unknown) = (BTreeSet::new(), Vec::new());
     for recipient in &addresses {
@@ -222,20 +227,25 @@ pub(crate) async fn create_new_groups(
     Ok(())
 }
 
-/// Id and name of the clients whose `access` names the group or a role that it includes.
-fn clients_that_allow<'a>(entry: &'a TenantEntry, group: &str) -> Vec<(&'a str, &'a str)> {
-    let roles = entry.tenant.with_included_roles([group]);
-    entry
-        .clients
-        .values()
-        .filter(|client| {
-            client.access.iter().flat_map(|access| &access.allow).any(|name| roles.contains(name.as_str()))
-        })
-        .map(|client| (client.client_id.as_str(), client_label(client)))
-        .collect()
+/// The clients whose `access` names the group or a role that it includes.
+fn list_allowing_clients(entry: &TenantEntry, group: &str) -> Vec<Value> {
+    let (roles, mut rows) = (entry.tenant.with_included_roles([group]), Vec::new());
+    for client in entry.clients.values() {
+        let allowed = client.access.iter().flat_map(|access| &access.allow);
+        let through: Vec<&String> = allowed.filter(|name| roles.contains(name.as_str())).collect();
+        if !through.is_empty() {
+            rows.push(
+                json!({"name": client_label(client), "client_id": client.client_id, "through": through}),
+            );
+        }
+    }
+    rows
 }
 
 /// Whether the write needs a recent login.
-pub(crate) fn changes_access(visit: &VisitParts, patch: &Value) -> bool {
-    is_rename(visit) || Group::patch_class(patch).needs_recent_login()
+pub(crate) fn changes_access(visit: &VisitParts, body: &Value) -> bool {
+    if choose_tab(visit) == "members" {
+        return needs_recent_login(visit, body);
+    }
+    is_rename(visit) || Group::patch_class(body).needs_recent_login()
 }

@@ -8,7 +8,6 @@ use hellojohn_api::operations::users::{CreateUser, Invitation, InviteUser, NewUs
 use hellojohn_api::problem::Problem;
 use hellojohn_control::{ClientId, TenantEntry};
 use hellojohn_domain::accounts::email::Email;
-use hellojohn_domain::accounts::user::UserId;
 use hellojohn_domain::roles::role::Role;
 use hellojohn_domain::values::recipients::{PastedRecipient, parse_recipients};
 use hellojohn_service::{AdminTask, Error};
@@ -16,14 +15,13 @@ use serde::Serialize;
 use serde_json::{Value, json};
 
 use super::groups::{change_members, find_user};
-use super::list::UserLine;
 use super::offered_names::OfferedNames;
 use crate::Shown;
 use crate::frame::api::ApiProblem;
 use crate::frame::visit::{Visit, VisitParts, go_to};
 
-/// Most users in one form, which is one page of the table. Each needs calls of its own.
-pub(super) const MAX_AT_ONCE: usize = 50;
+/// Most users in one form. Each needs calls of its own.
+const MAX_AT_ONCE: usize = 50;
 
 #[derive(Serialize)]
 struct InvitationView<'a> {
@@ -68,16 +66,6 @@ pub(crate) async fn invite(visit: Visit) -> Shown {
         ));
     }
     report(&visit, results).await
-}
-
-pub(super) async fn invite_selected(visit: &Visit, ids: &[UserId]) -> Shown {
-    let mut results = Vec::new();
-    for id in ids {
-        let user = UserLine::read(visit, &id.to_string()).await?;
-        let result = Box::pin(invite_user(visit, &user.account)).await;
-        results.push((user.label, result.unwrap_or_else(|problem| InvitationResult::Failed(problem.body))));
-    }
-    report(visit, results).await
 }
 
 /// Refuses the whole form before any account is made.

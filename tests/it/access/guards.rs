@@ -99,6 +99,7 @@ async fn no_route_of_scim_setup_or_the_console_is_open_to_a_stranger() {
         "/connect/{id}",
         "/people",
         "/people/{id}",
+        "/people/{id}/expiry",
         "/invite",
         "/groups/{id}",
         "/webhooks/_new",

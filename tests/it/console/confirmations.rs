@@ -48,7 +48,7 @@ async fn a_confirmation_says_what_became_of_a_user() {
     let page = format!("/tenants/acme/people/{id}");
     let added = notice_of(&root.fill_in(&page, &[("add", "finance"), ("until", "2027-02-01")]).await);
     assert!(added.contains("&lt;Ann&gt; is in finance until <time datetime=\"2027-02-01"), "{added}");
-    let removed = root.fill_in("/tenants/acme/groups/finance", &[("remove", &id)]).await;
+    let removed = root.fill_in(&page, &[("remove", "finance")]).await;
     assert_eq!(notice_of(&removed), "Your changes are saved. &lt;Ann&gt; is removed from finance.");
     let deleted = root.fill_in(&format!("/tenants/acme/do/delete_person?of={id}"), &[]).await;
     assert_eq!(notice_of(&deleted), "<strong>&lt;Ann&gt;:</strong> The account was deleted.");

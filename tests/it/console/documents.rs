@@ -407,7 +407,8 @@ async fn scopes_people_and_events_are_managed_in_the_readers_language() {
     root.fill_in("/tenants/acme/invite", &[("emails", " Ann@example.com ")])
         .await
         .says(200, "There is no mail server");
-    let person = root.visit("/tenants/acme/people?q=ann").await.after("<td><a href=\"");
+    let ann = root.visit("/tenants/acme/people?q=ann").await.after("name=\"row.");
+    let person = format!("/tenants/acme/people/{ann}");
     root.fill_in(&person, &[("add", "Domain Admins")]).await.says(200, "<strong>Domain Admins");
     let names = [("email", "Ann@example.com"), ("given_name", ""), ("family_name", "<i>Lee")];
     root.fill_in(&person, &names).await.says(200, ">&lt;i&gt;Lee");

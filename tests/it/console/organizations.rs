@@ -124,8 +124,9 @@ async fn members_of_unknown_origin_are_reviewed_in_the_console() {
 
     let form = root.visit(REVIEW).await;
     form.says(200, "hank@globex.example");
-    let marked = root.send_to(REVIEW, &form, &[("do", "origin_organization"), ("user", hank.as_str())]).await;
-    marked.says(200, "The origin of the selected accounts is saved");
+    let row = format!("row.{hank}");
+    let marked = root.send_to(REVIEW, &form, &[("bulk", "origin_organization"), (&row, "1")]).await;
+    marked.says(200, "Changed: 1");
     assert!(!root.visit(REVIEW).await.text().contains("hank@globex.example"));
     root.visit(&format!("/tenants/acme/people/{hank}")).await.says(200, "<dd>An organization");
     let corrected = root.fill_in(&format!("/tenants/acme/do/origin_tenant?of={hank}"), &[]).await;

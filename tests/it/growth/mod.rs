@@ -61,6 +61,7 @@ const MAY_GROW: &[(&str, &[&str])] = &[
             "/v1/admin/organizations/{organization}/members?total",
             "console /tenants/{slug}/people",
             "console /tenants/{slug}/people?*",
+            "console /tenants/{slug}/groups/{id}",
             "/t/{slug}/scim/v2/{endpoint}",
             "/t/acme/scim/v2/Groups",
             "/v1/admin/tenants/{slug}/sources/{name}",

@@ -87,6 +87,7 @@ const NOT_VISITED: &[(&str, &[&str])] = &[
             "/t/{slug}/pictures/{id}",
         ],
     ),
+    ("it is a form for one role of one user", &["console /tenants/{slug}/people/{id}/expiry"]),
     ("it is a form for the settings of one source", &["/t/{slug}/setup"]),
     (
         "it belongs to one action, and names a fixed number of its users",
@@ -165,7 +166,7 @@ const MORE_QUERIES: &[(&str, &[&str])] = &[
     ("console /audit", &["user=USER"]),
     ("/t/{slug}/account/keys", &["of=large"]),
     ("console /audit/download", &["user=USER&format=csv"]),
-    ("console /tenants/{slug}/people", &["q=aged", "role=half"]),
+    ("console /tenants/{slug}/people", &["q=aged", "role=half", "format=csv"]),
     ("console /tenants/{slug}/people/{id}", &["tab=access", "tab=security", "tab=history"]),
     ("console /tenants/{slug}/people/{id}/applications", &["format=csv"]),
     ("console /tenants/{slug}/people/{id}/receipt", &["format=csv"]),

@@ -25,7 +25,7 @@ pub struct UsernameQuery {
 }
 
 // The values are texts, because a form sends an empty one for each filter that is not set.
-#[derive(Debug, Default, Serialize, Deserialize, JsonSchema)]
+#[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct UserFilter {
     /// Words of the name, the email address or the username. Each must begin a word, in any order. Case, accents and punctuation do not count.

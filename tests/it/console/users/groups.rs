@@ -25,7 +25,9 @@ async fn the_console_gives_access_with_an_expiry() {
     // No other form that adds the user makes the membership permanent.
     root.fill_in(GROUP, &typed("")).await;
     root.fill_in(&ann, &[("add", "staff")]).await;
-    root.fill_in(USERS, &[("add_to", "staff"), ("user", &ann[USERS.len() + 1..])]).await;
+    let row = ann.replace(&format!("{USERS}/"), "row.");
+    let again = root.fill_in(USERS, &[("bulk", "add_to_group"), ("group", "staff"), (&row, "1")]).await;
+    again.says(200, "keep their expiry");
     assert_eq!(world.count("SELECT count(expires_at) FROM user_roles WHERE role = 'staff'").await, 1);
     let refused = root.fill_in(&ann, &[("add", "editor"), ("until", "soon")]).await;
     for kept in [r#"name="add" value="editor""#, r#"name="until" value="soon""#] {
@@ -62,7 +64,7 @@ async fn a_group_is_made_filled_and_deleted() {
     world.register("acme", "bob+x@example.com").await;
     assert_eq!(root.fill_in(GROUPS, &[("name", NAME)]).await.url.path(), GROUP);
     root.fill_in(GROUPS, &[("name", NAME)]).await.says(412, "already in use");
-    root.fill_in(GROUP, &[("roles", "viewer")]).await.says(200, SAVED);
+    root.fill_in(&format!("{GROUP}?tab=settings"), &[("roles", "viewer")]).await.says(200, SAVED);
 
     // The beginning of an address finds nobody, and then nobody is added.
     root.fill_in(GROUP, &[("emails", "bob+x@example.com ann@example.co")])
@@ -70,27 +72,33 @@ async fn a_group_is_made_filled_and_deleted() {
         .says(422, "address ann@example.co<");
     root.fill_in(GROUP, &[("emails", "ann@example.com")]).await.says(422, "anybody may have registered it");
     world.sql("UPDATE users SET email_verified = true").await;
-    root.visit(GROUPS).await.says(200, "Members: 0");
+    root.visit(GROUPS).await.says(200, r#""Members">0<"#);
     root.fill_in(GROUP, &[("emails", "Ann@example.com,\r\nbob+x@example.com;")]).await.says(200, SAVED);
-    root.visit(GROUPS).await.says(200, "Members: 2");
-    root.fill_in(GROUP, &[("remove", &ann)]).await.says(200, SAVED);
+    root.visit(GROUPS).await.says(200, r#""Members">2<"#);
+    let row = format!("row.{ann}");
+    let removal = [("bulk", "remove_from_group"), (row.as_str(), "1"), ("asked", "1")];
+    root.fill_in(GROUP, &removal).await.says(200, "Changed: 1");
     let found = root.visit(&format!("{USERS}?role=R%26D+team&source=local&mfa=false")).await.text();
     assert!(found.contains("bob+x@") && !found.contains("ann@"), "{found}");
     root.visit(&format!("{USERS}?last_login_after=2020-01-01")).await.says(200, "ann@");
-    root.visit(&format!("{USERS}?last_login_after=2099-01-01")).await.says(200, "No user matches");
+    root.visit(&format!("{USERS}?last_login_after=2099-01-01")).await.says(200, "Nothing matches");
 
     world.put_client("acme", "wiki", json!({"name": "Our wiki", "access": {"allow": ["viewer"]}})).await;
     let check = format!("{USERS}/{ann}?check=wiki");
     root.visit(&check).await.says(200, "No, for this reason");
-    root.fill_in(USERS, &[("add_to", NAME), ("user", &ann)]).await.says(200, "Our wiki");
+    root.fill_in(USERS, &[("bulk", "add_to_group"), ("group", NAME), (&row, "1")])
+        .await
+        .says(200, "Changed: 1");
+    let applications = format!("{GROUP}?tab=applications");
+    root.visit(&applications).await.says(200, "Our wiki");
     root.visit(&check).await.says(200, "Yes, with these login methods: Password");
 
     world.holder_of(SUPPORT).await;
     let (mut support, _) = world.in_console("acme", "sys.tenant-support@example.com").await;
     let page = support.visit(GROUP).await;
     page.says(200, "ann@");
-    assert!(!page.text().contains("Our wiki"));
-    assert_eq!(support.send_to(GROUP, &page, &[("remove", &ann)]).await.answer.status, 403);
+    assert_eq!(support.visit(&applications).await.answer.status, 403);
+    assert_eq!(support.send_to(GROUP, &page, &removal).await.answer.status, 403);
 
     world.wait_for_newest_format().await;
     root.fill_in(GROUP, &[("new_name", "viewer")]).await.says(422, "This name is already in use");
@@ -113,8 +121,11 @@ async fn a_link_adds_no_field_to_a_form() {
     let ann = world.session("acme", "ann@example.com").await.claims().sub;
     let eve = world.session("acme", "eve@example.com").await.claims().sub;
 
-    let link = format!("{USERS}?q=ann&user={eve}&do=disable");
-    root.fill_in(&link, &[("add_to", "staff"), ("user", &ann)]).await.says(200, SAVED);
+    let link = format!("{USERS}?q=ann&row.{eve}=1&all=1&total=1&bulk=disable");
+    let row = format!("row.{ann}");
+    root.fill_in(&link, &[("bulk", "add_to_group"), ("group", "staff"), (&row, "1")])
+        .await
+        .says(200, "Changed: 1");
     assert_eq!(world.count("SELECT count(*) FROM user_roles WHERE role = 'staff'").await, 1);
 
     let link = "/tenants/acme/applications/wiki/access?chosen=guests";
@@ -150,7 +161,7 @@ async fn only_an_explicit_choice_opens_an_application_to_everybody() {
     for editor in ["/tenants/acme/applications/git", "/tenants/acme"] {
         root.fill_in(editor, &others).await.says(200, SAVED);
     }
-    root.visit(GROUPS).await.says(200, "<strong>dev");
+    root.visit(GROUPS).await.says(200, ">dev</a>");
     let form = root.visit(ACCESS).await;
     form.says(200, "<strong>Nobody");
     form.says(200, r#"value="only" checked"#);

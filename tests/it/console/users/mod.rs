@@ -6,6 +6,7 @@ mod help_desk;
 mod import;
 mod leavers;
 mod pictures;
+mod table;
 mod usernames;
 
 use std::time::Duration;
@@ -40,7 +41,7 @@ async fn several_users_are_invited_and_disabled_at_once() {
     root.visit(USERS).await.says(200, "No users yet");
     let eve = world.session("acme", "eve@example.com").await.claims().sub;
     root.fill_in(INVITE, &[("emails", "cy@example.com oops")]).await.says(422, "oops");
-    root.visit(&format!("{USERS}?q=cy")).await.says(200, "No user matches");
+    root.visit(&format!("{USERS}?q=cy")).await.says(200, "Nothing matches");
 
     let form = [
         ("emails", "ann@example.com, bob@example.com eve@example.com"),
@@ -53,19 +54,20 @@ async fn several_users_are_invited_and_disabled_at_once() {
     let table = root.visit(&format!("{USERS}?status=invited&role=staff")).await;
     assert_eq!(table.text().matches(">Invited</span>").count(), 2);
 
-    let ann = table.after(r#"name="user" value=""#);
+    let ann = table.after(r#"name="row."#);
     root.visit(&format!("{USERS}/{ann}")).await.says(200, ">Invited</span>");
-    let question = root.fill_in(USERS, &[("do", "ask"), ("user", &ann), ("user", &eve)]).await;
-    root.send_to(USERS, &question, &[("do", "disable")]).await.says(200, "users are disabled");
+    let (ann, eve) = (format!("row.{ann}"), format!("row.{eve}"));
+    let question = root.fill_in(USERS, &[("bulk", "disable"), (&ann, "1"), (&eve, "1")]).await;
+    question.says(200, "<li>eve@example.com</li>");
+    root.send_to(USERS, &question, &[]).await.says(200, "Changed: 2");
     assert_eq!(world.count("SELECT count(*) FROM users WHERE status = 'disabled'").await, 2);
-    root.fill_in(USERS, &[("do", "enable"), ("user", &ann)]).await.says(200, "users are enabled");
+    root.fill_in(USERS, &[("bulk", "enable"), (&ann, "1")]).await.says(200, "Changed: 1");
 
     world.clock.advance(Duration::from_secs(11 * 60));
-    for (path, step) in [(USERS, "disable"), (USERS, "invite"), (INVITE, "")] {
-        let delivery = if step == "disable" { "" } else { "link" };
-        let form = [("do", step), ("user", &ann), ("emails", "ann@example.com"), ("delivery", delivery)];
-        assert!(!root.fill_in(path, &form).await.text().contains("reset?token="), "the login is too old");
-    }
+    let question = root.fill_in(USERS, &[("bulk", "disable"), (&ann, "1")]).await;
+    question.says(200, "Disable these users?");
+    root.send_to(USERS, &question, &[]).await.asks_for_login();
+    root.fill_in(INVITE, &[("emails", "ann@example.com"), ("delivery", "link")]).await.asks_for_login();
     assert_eq!(world.count("SELECT count(*) FROM users WHERE status = 'disabled'").await, 1);
     world.end().await;
 }
@@ -167,30 +169,6 @@ async fn a_demanded_password_is_shown_and_withdrawn() {
         page = browser.fill_in(&path, &[]).await;
         page.says(200, shown);
     }
-    world.end().await;
-}
-
-#[tokio::test]
-async fn the_table_of_users_counts_sorts_and_finds_a_domain() {
-    let world = World::with_console().await;
-    let (mut root, _) = world.in_console("local", ROOT).await;
-    let many = "INSERT INTO users (tenant, id, email, email_key, created_at, updated_at) \
-        SELECT 'acme', gen_random_uuid(), email, email, now() + n * interval '1 minute', now() \
-        FROM generate_series(1, 60) n, concat('u', n, '@d', n % 10, '.example') email";
-    world.sql(many).await;
-    root.visit(USERS).await.says(200, r#""Total">60<"#);
-    for q in ["@d3.example", "D3.example"] {
-        root.visit(&format!("{USERS}?q={q}")).await.says(200, r#""Total">6<"#);
-    }
-    root.visit(&format!("{USERS}?q=no..domain")).await.says(200, "No user matches");
-
-    let newest = root.visit(&format!("{USERS}?sort=created_desc")).await;
-    newest.says(200, r#"aria-sort="descending"><a href="?sort=created_asc">"#);
-    assert!(newest.text().contains(">u60@") && !newest.text().contains(">u10@"));
-    let cursor = newest.after("?sort=created_desc&amp;cursor=");
-    let rest = root.visit(&format!("{USERS}?sort=created_desc&cursor={cursor}")).await;
-    rest.says(200, ">u10@");
-    rest.says(200, r#""Total">60<"#);
     world.end().await;
 }
 

@@ -84,7 +84,7 @@ async fn only_the_members_of_a_group_get_into_gitea() {
     walk.fill("Email addresses", &members.join(" ")).await;
     walk.click("Add to the group").await;
     walk.click("Groups").await;
-    walk.see("Members: 20").await;
+    assert_eq!(walk.read("td[data-label=Members]").await, "20");
 
     let (home, port) = (tempfile::tempdir().unwrap(), free_port());
     let url = format!("http://localhost:{port}");
@@ -124,7 +124,11 @@ async fn only_the_members_of_a_group_get_into_gitea() {
         sessions.push((node, tokens));
     }
     walk.open("/tenants/acme/groups/developers").await;
-    walk.click(&format!("Remove {member}")).await;
+    walk.toggle(&format!("Select {member}")).await;
+    walk.click("Remove from the group").await;
+    walk.judge("Remove these users from developers?").await;
+    walk.click("Remove from the group").await;
+    walk.see("Changed: 1").await;
     for (node, tokens) in &sessions {
         assert_eq!(refresh(node, secret, tokens).await["error"], "invalid_grant");
     }

@@ -28,9 +28,13 @@ pub(super) async fn judge_other_pages(walk: &mut ConsoleWalk<'_>) {
 
     walk.open("/tenants/acme/people").await;
     walk.toggle("Select all").await;
-    walk.see(&format!("{} selected", walk.read(".total").await)).await;
+    walk.see(&format!("{} selected", walk.read("[name=total]").await)).await;
+    walk.click("Add to a group").await;
+    walk.judge("Add to a group").await;
+    walk.click("Cancel").await;
+    walk.toggle("Select all").await;
     walk.click("Disable").await;
-    walk.judge("Disable the selected users").await;
+    walk.judge("Disable these users?").await;
 
     walk.open("/tenants/acme/applications/grafana/setup").await;
     walk.click("Make a new secret").await;

@@ -67,7 +67,9 @@ pub(super) async fn give_twenty_the_same_rights(walk: &mut ConsoleWalk<'_>) {
     walk.took_at_most(4);
     walk.judge("developers").await;
     walk.click("Groups").await;
-    walk.see("Members: 20").await;
+    walk.fill("Find a group or role", "developers").await;
+    walk.click("Search").await;
+    assert_eq!(walk.read("td[data-label=Members]").await, "20");
     walk.judge("Groups").await;
 }
 
