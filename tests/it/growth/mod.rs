@@ -59,6 +59,8 @@ const MAY_GROW: &[(&str, &[&str])] = &[
             "/v1/admin/organizations?total",
             "/v1/admin/organizations?summary",
             "/v1/admin/organizations/{organization}/members?total",
+            "/t/{slug}/account/organization",
+            "/t/{slug}/account/organization?organization=large&format=csv",
             "console /tenants/{slug}/people",
             "console /tenants/{slug}/people?*",
             "console /tenants/{slug}/groups/{id}",

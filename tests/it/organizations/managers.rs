@@ -61,7 +61,7 @@ async fn a_manager_changes_members_only_within_their_own_rights() {
     browser.sit(ADA).await;
     let page = browser.open("/account/organization?tenant_id=acme&organization=globex").await;
     page.shows(200, "role.viewer");
-    for absent in ["role.owner", "role.billing", &format!("Change or remove: {ANN}")] {
+    for absent in ["role.owner", "role.billing"] {
         assert!(!page.text().contains(absent), "{absent}");
     }
     assert_eq!(
@@ -155,10 +155,10 @@ async fn only_owners_rename_and_delete_and_only_where_the_tenant_allows_it() {
     assert_eq!(late.refusal().1, "reauthentication_required");
     let mut browser = world.visitor();
     browser.sit(ANN).await;
-    let page = browser.open("/account/organization?tenant_id=acme").await;
+    let page = browser.open("/account/organization?tenant_id=acme&tab=settings").await;
     page.shows(200, "Yes, delete the organization");
     let rename = [("do", "rename"), ("organization", "globex"), ("new_name", "Umbrella")];
-    browser.submit(&page, &rename).await.shows(200, "Members of Umbrella");
+    browser.submit(&page, &rename).await.shows(200, "<h1>Umbrella");
     browser.submit(&page, &[("do", "delete"), ("organization", "globex")]).await.shows(200, "is deleted");
     assert_eq!(world.at_organizations("GET", "", Value::Null).await.json()["items"], json!([]));
     drop(browser);

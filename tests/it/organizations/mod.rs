@@ -11,5 +11,6 @@ mod login_step;
 mod logins;
 mod manage_scope;
 mod managers;
+mod owner_page;
 mod owners;
 mod roles;

@@ -2,8 +2,8 @@
 //! Without a session it redirects to the login, which leads back.
 
 use axum::extract::FromRequestParts;
-use axum::http::StatusCode;
 use axum::http::request::Parts;
+use axum::http::{StatusCode, Uri};
 use axum::response::{IntoResponse, Response};
 use hellojohn_crypto::opaque_token::OpaqueToken;
 use hellojohn_crypto::secret::SecretString;
@@ -91,7 +91,7 @@ impl FromRequestParts<AppState> for AccountPage {
             .iter()
             .any(|page| here.path().ends_with(page))
         };
-        let here = parts.uri.path().parse::<ReturnTo>().ok().filter(is_target);
+        let here = place_of(&parts.uri).parse::<ReturnTo>().ok().filter(is_target);
         let sessions = visit.sessions();
         // Only sessions of the named tenant count. If none is named, the latest session does.
         for token in
@@ -237,6 +237,13 @@ impl AccountPage {
         allow_same_origin_referrer(&mut response);
         Ok(response)
     }
+}
+
+/// The path of a request, with the parameters that choose an organization and its tab. A login leads back there.
+fn place_of(uri: &Uri) -> String {
+    let is_kept = |pair: &&str| matches!(pair.split_once('='), Some(("organization" | "tab" | "of", _)));
+    let kept: Vec<&str> = uri.query().unwrap_or_default().split('&').filter(is_kept).collect();
+    if kept.is_empty() { uri.path().to_owned() } else { format!("{}?{}", uri.path(), kept.join("&")) }
 }
 
 /// The path of the page `name`.

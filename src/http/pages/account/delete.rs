@@ -11,7 +11,7 @@ use minijinja::{Value, context};
 
 use super::account_page::{AccountPage, account_error};
 use super::logged_out_page;
-use super::organization::link_to_organization;
+use super::owner_visit::link_to_organization;
 use super::security::{asks_for_code, confirmation_values, parse_proof};
 use crate::ApiResult;
 use crate::server::extract::Extracted;

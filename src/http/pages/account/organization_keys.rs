@@ -96,12 +96,12 @@ pub(super) async fn submit(
     }
 }
 
-fn link_to(page: &AccountPage, organization: &str) -> String {
+pub(super) fn link_to(page: &AccountPage, organization: &str) -> String {
     let link = page.request.link_to("account/keys");
     format!("{link}{}of={organization}", if link.contains('?') { '&' } else { '?' })
 }
 
-fn typed_roles(params: &Params) -> Vec<String> {
+pub(super) fn typed_roles(params: &Params) -> Vec<String> {
     params.iter().filter_map(|(name, _)| name.strip_prefix("role.")).map(str::to_owned).collect()
 }
 

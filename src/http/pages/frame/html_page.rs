@@ -85,6 +85,8 @@ const TEMPLATES: &[(&str, &str)] = templates![
     "mfa.html",
     "no_password.html",
     "organization_choice.html",
+    "organization_list.html",
+    "organization_tabs.html",
     "passkey_form.html",
     "password.html",
     "password_field.html",

@@ -1,6 +1,6 @@
 //! The rows that an action is for, and the question before it.
 
-use hellojohn_api::page::DEFAULT_LIMIT;
+use hellojohn_api::page::{CountedPage, DEFAULT_LIMIT, MAX_LIMIT};
 use hellojohn_service::{Code, Error, Result};
 use serde_json::{Value, json};
 
@@ -57,6 +57,31 @@ impl ListTable {
             return Err(refuse(format!("select from 1 to {DEFAULT_LIMIT} rows")));
         }
         Ok(RowSelection::Rows(ids.into_iter().map(str::to_owned).collect()))
+    }
+
+    /// Where the rows for [`Self::keep_selected`] begin. Read [`MAX_LIMIT`] of them.
+    pub fn selection_cursor(&self) -> &str {
+        if self.posted_value("all") == "1" { "" } else { self.cursor() }
+    }
+
+    /// The selected rows, for an action that changes them one by one, without a bulk change.
+    ///
+    /// # Errors
+    /// Those of [`Self::selection`]; [`RowSelection::outdated`]; `validation_failed` for more than [`MAX_LIMIT`] rows.
+    pub fn keep_selected<T>(&self, found: CountedPage<T>, id_of: impl Fn(&T) -> &str) -> Result<Vec<T>> {
+        let mut rows = found.items;
+        let is_current = match self.selection()? {
+            RowSelection::Matching { total } if total > MAX_LIMIT as u64 => {
+                let why = format!("this action takes at most {MAX_LIMIT} rows; narrow the list first");
+                return Err(Error::invalid_field("all", "too_many", why));
+            }
+            RowSelection::Matching { total } => found.next_cursor.is_none() && rows.len() as u64 == total,
+            RowSelection::Rows(ids) => {
+                rows.retain(|row| ids.iter().any(|id| id == id_of(row)));
+                rows.len() == ids.len()
+            }
+        };
+        if is_current { Ok(rows) } else { Err(RowSelection::outdated()) }
     }
 
     /// Whether the visitor has answered [`Self::question`].

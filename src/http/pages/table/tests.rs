@@ -113,6 +113,20 @@ fn a_selection_is_ids_or_all_with_the_total_that_was_shown() {
     assert!(!all.is_confirmed() && select(&[("asked", "1")]).is_confirmed());
 }
 
+#[test]
+fn only_rows_that_are_still_there_are_selected() {
+    let keep = |fields: &[(&str, &str)], next_cursor: Option<&str>| {
+        let items = vec!["a".to_owned(), "b".to_owned()];
+        let found = CountedPage { items, next_cursor: next_cursor.map(str::to_owned), total: None };
+        table_at("").with_form(fields.iter().copied()).keep_selected(found, String::as_str).ok()
+    };
+    assert_eq!(keep(&[("row.b", "1")], Some("b")).unwrap(), ["b"]);
+    assert_eq!(keep(&[("row.b", "1"), ("row.c", "1")], None), None);
+    assert_eq!(keep(&[("all", "1"), ("total", "2")], None).unwrap(), ["a", "b"]);
+    assert_eq!(keep(&[("all", "1"), ("total", "2")], Some("b")), None);
+    assert_eq!(keep(&[("all", "1"), ("total", "3")], None), None);
+}
+
 #[tokio::test]
 async fn a_download_has_all_matching_rows_as_text() {
     let mut table = table_at("?format=csv&cursor=50&q=m");

@@ -44,10 +44,12 @@ impl Page {
                 .filter(|limit| text.bytes().all(|b| b.is_ascii_digit()) && (1..=MAX_LIMIT).contains(limit))
                 .ok_or_else(|| bad(format!("limit must be a number from 1 to {MAX_LIMIT}")))?,
         };
-        let after = match raw.cursor.as_deref() {
-            None | Some("") => None,
-            Some(text) => Some(decode(text).ok_or_else(bad_cursor)?),
-        };
+        Self::at(raw.cursor.as_deref().unwrap_or_default(), limit)
+    }
+
+    /// The page that begins at `cursor`, which is empty for the first one.
+    pub(crate) fn at(cursor: &str, limit: usize) -> Result<Self, Error> {
+        let after = if cursor.is_empty() { None } else { Some(decode(cursor).ok_or_else(bad_cursor)?) };
         Ok(Self { limit, after })
     }
 

@@ -57,7 +57,7 @@ async fn log_in_as_owner(site: &BrowserTestNode, browser: &Browser) {
     browser.fill("Email address", OWNER).await;
     browser.fill("Password", PASSWORD).await;
     browser.enter().await;
-    browser.reach("Your organizations").await;
+    browser.reach("Globex").await;
 }
 
 async fn find_member(site: &BrowserTestNode, email: &str) -> Value {
@@ -125,6 +125,7 @@ async fn log_in_by_saml(site: &BrowserTestNode, browser: &Browser) {
 }
 
 async fn connect_company(site: &BrowserTestNode, browser: &Browser, globex: &str) {
+    browser.follow("Settings").await;
     browser.follow("Connect your company").await;
     browser.reach("Connect your company").await;
     browser.unfold("Accounts by SCIM").await;
@@ -157,11 +158,15 @@ async fn an_owner_invites_a_consultant_and_connects_saml_and_scim() {
     let globex = create_customers(&site).await;
 
     log_in_as_owner(&site, &browser).await;
-    browser.fill("Email address", CONSULTANT).await;
-    browser.follow("Send the invitation").await;
-    browser.reach("Your organizations").await;
+    browser.fill("Invite colleagues", CONSULTANT).await;
+    browser.follow("Send the invitations").await;
+    looks.at("Globex").await;
+    browser.follow("Invitations").await;
+    looks.at("Globex").await;
+    browser.follow("Settings").await;
+    browser.reach("Globex").await;
     browser.run("for (const fold of document.querySelectorAll('details')) fold.open = true").await;
-    looks.at("Your organizations").await;
+    looks.at("Globex").await;
 
     browser.forget_cookies().await;
     browser.open(&site.mailed("organization_invite").await).await;
