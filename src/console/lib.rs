@@ -137,8 +137,12 @@ pub fn surface() -> Surface<ConsoleState> {
         .form("/tenants/{slug}/mfa/organizations/{id}", EVERY_WRITE, mfa::rule_forms::organization)
         .page(Get, "/tenants/{slug}/providers", Administrator, sources::providers::open)
         .form("/tenants/{slug}/providers/{id}", EVERY_WRITE, sources::providers::edit)
-        .form("/tenants/{slug}/organizations", Never, organizations::pages::list)
-        .form("/tenants/{slug}/organizations/{id}", ToWrite(|_, _| true), organizations::pages::show)
+        .form("/tenants/{slug}/organizations", Never, organizations::list::show)
+        .form(
+            "/tenants/{slug}/organizations/{id}",
+            ToWrite(|_, body| body["dry_run"] != true),
+            organizations::pages::show,
+        )
         .page(Get, "/tenants/{slug}/logins/connections", Administrator, sources::connections::list)
         .page(Get, "/tenants/{slug}/companies", Administrator, sources::connections::redirect_company)
         .page(Get, "/tenants/{slug}/companies/{id}", Administrator, sources::connections::redirect_company)

@@ -34,6 +34,7 @@ use crate::Shown;
 use crate::applications::pages::AnsweredClient;
 use crate::frame::api::segment;
 use crate::frame::visit::{Visit, VisitParts, go_to};
+use crate::organizations::connections::find_tab_of_connection;
 use crate::sources::connections::ConnectionKind;
 
 /// Seconds for which the old secret of a client still works.
@@ -77,6 +78,9 @@ const USER_SECURITY: &str = "/tenants/{slug}/people/{of}?tab=security";
 const RECEIPT: &str = "/tenants/{slug}/people/{of}/receipt";
 const ORGANIZATIONS: &str = "/tenants/{slug}/organizations";
 const ORGANIZATION: &str = "/tenants/{slug}/organizations/{of}";
+const ORGANIZATION_KEYS: &str = "/tenants/{slug}/organizations/{of}?tab=keys";
+const ORGANIZATION_SETTINGS: &str = "/tenants/{slug}/organizations/{of}?tab=settings";
+const LOGINS: &str = "/tenants/{slug}/logins";
 const APPLICATION: &str = "/tenants/{slug}/applications/{of}";
 
 const fn harmless(name: &'static str, call: StepCall) -> ConsoleStep {
@@ -130,13 +134,13 @@ static STEPS: [ConsoleStep; 42] = [
         PutTenant::call(at.slug).patch(field!(Tenant.settings.organizations).patch(json!({}))).untyped
     }),
     destructive("enable_organization", Named, ORGANIZATION, |at| set_status(at, OrganizationStatus::Active)),
-    destructive("suspend_organization", Named, ORGANIZATION, |at| {
+    destructive("suspend_organization", Named, ORGANIZATION_SETTINGS, |at| {
         set_status(at, OrganizationStatus::Suspended)
     }),
-    destructive("disable_organization", Named, ORGANIZATION, |at| {
+    destructive("disable_organization", Named, ORGANIZATION_SETTINGS, |at| {
         set_status(at, OrganizationStatus::Disabled)
     }),
-    destructive("revoke_organization_key", Named, ORGANIZATION, |at| {
+    destructive("revoke_organization_key", Named, ORGANIZATION_KEYS, |at| {
         RevokeOrganizationKey::call(at.of, at.link).tenant(at.slug).untyped
     }),
     destructive("delete_organization", Named, ORGANIZATIONS, |at| {
@@ -158,8 +162,8 @@ static STEPS: [ConsoleStep; 42] = [
     destructive("delete_attribute", Named, "/tenants/{slug}/attributes", |at| {
         remove_entry(at, &field!(Tenant.settings.attributes[at.of]))
     }),
-    destructive("delete_provider", Named, "/tenants/{slug}/logins", remove_connection),
-    destructive("delete_connection", Named, "/tenants/{slug}/logins", remove_connection),
+    destructive("delete_provider", Named, LOGINS, remove_connection),
+    destructive("delete_connection", Named, LOGINS, remove_connection),
     destructive("delete_webhook", Named, "/tenants/{slug}/webhooks", |at| {
         remove_entry(at, &field!(Tenant.settings.webhooks[at.of]))
     }),
@@ -208,11 +212,9 @@ fn remove_entry(at: &StepTarget<'_>, entry: &FieldPath) -> UntypedCall {
     PutTenant::call(at.slug).patch(entry.patch(Value::Null)).untyped
 }
 
-/// `of` is the name of a provider, or `PAGE/NAME` for a connection of another kind.
 fn remove_connection(at: &StepTarget<'_>) -> UntypedCall {
-    let named = |kind: &ConnectionKind| Some(kind.entry(at.of.strip_prefix(kind.page())?.strip_prefix('/')?));
-    let entry = ConnectionKind::ALL.iter().find_map(named);
-    remove_entry(at, &entry.unwrap_or_else(|| ConnectionKind::Provider.entry(at.of)))
+    let (kind, name) = ConnectionKind::split_named(at.of);
+    remove_entry(at, &kind.entry(name))
 }
 
 /// The step that the request names, if the visitor may take steps.
@@ -236,7 +238,10 @@ pub(crate) async fn take(visit: Visit) -> Shown {
     let step = step_of(&visit)?;
     let of = visit.value("of");
     let path = |page: &str| page.replace("{slug}", &segment(&visit.slug)).replace("{of}", &segment(of));
-    let (then, back) = (path(step.then), path(if step.then == RECEIPT { USER_PAGE } else { step.then }));
+    // An organization's connection is listed on its page, and not under the login methods.
+    let own_tab = if step.then == LOGINS { Box::pin(find_tab_of_connection(&visit, of)).await } else { None };
+    let then = own_tab.unwrap_or_else(|| path(step.then));
+    let back = if step.then == RECEIPT { path(USER_PAGE) } else { then.clone() };
     let mut problem = None;
     if visit.is_post() {
         let public_url = &visit.app().settings.server.public_url;

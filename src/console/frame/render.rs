@@ -107,6 +107,7 @@ const TEMPLATES: &[(&str, &str)] = templates![
     "organization_key",
     "organization_keys",
     "organization_new",
+    "organization_roles",
     "organizations",
     "organizations_off",
     "overview",

@@ -2,4 +2,6 @@
 
 pub(crate) mod connections;
 mod keys;
+pub(crate) mod list;
+mod member_roles;
 pub(crate) mod pages;

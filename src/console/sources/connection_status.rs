@@ -10,8 +10,8 @@ use serde::Serialize;
 use serde_json::{Value, json};
 
 use super::connections::{ConnectionKind, ConnectionLine, expiry_of, find_parts, parts_of};
-use crate::frame::api::segment;
 use crate::frame::visit::Visit;
+use crate::organizations::connections::link_to_connections;
 
 #[derive(Serialize)]
 struct LinkProgress {
@@ -42,7 +42,7 @@ pub(super) async fn read_status(visit: &Visit, settings: &TenantSettings, kind: 
         "line": line,
         "activity": activity,
         "link": link,
-        "organization_page": organization.map(|id| visit.tenant_page(&format!("/organizations/{}", segment(&id)))),
+        "organization_page": organization.map(|id| link_to_connections(visit, &id)),
         "max_users": MAX_COUNTED_USERS,
         "max_members": MAX_COUNTED_MEMBERS,
     })

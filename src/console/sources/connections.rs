@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use hellojohn_control::documents::{FieldPath, SetupLink, SocialProvider, SourceKey, Tenant, TenantSettings};
 use hellojohn_control::{Timestamp, field};
+use hellojohn_http::pages::table::ListLayout;
 use serde::Serialize;
 use serde_json::{Value, json};
 
@@ -14,11 +15,17 @@ use crate::frame::visit::{Visit, go_to, with_query};
 
 /// A directory cannot have the name of a provider, so setup links add this.
 pub(crate) const DIRECTORY_SUFFIX: &str = "-ldap";
-/// Connections on a page of their list.
-const PAGE: usize = 50;
 /// Connections on the page of the login methods.
 const LISTED: usize = 10;
 const LIST: &str = "/logins/connections";
+const CONNECTIONS: ListLayout = ListLayout {
+    name: "connections",
+    filters: &["kind"],
+    searched: &["name", "domains"],
+    orders: &["name_asc", "kind_asc", "state_asc"],
+    csv: &["name", "kind", "domains", "state", "organization"],
+    ..ListLayout::PLAIN
+};
 
 /// A map of the tenant's settings.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -50,6 +57,12 @@ impl ConnectionKind {
             Scim => "scim",
             Link => "setup_links",
         }
+    }
+
+    /// Reads `PAGE/NAME`. Any other text is the name of a provider.
+    pub(crate) fn split_named(named: &str) -> (Self, &str) {
+        let split = |kind: Self| Some((kind, named.strip_prefix(kind.page())?.strip_prefix('/')?));
+        Self::ALL.into_iter().find_map(split).unwrap_or((Provider, named))
     }
 
     pub(crate) fn url(self, visit: &Visit, name: &str) -> String {
@@ -94,16 +107,16 @@ impl ConnectionKind {
 /// A line of the template `connection_lines`.
 #[derive(Serialize)]
 pub(crate) struct ConnectionLine {
-    kind: &'static str,
+    pub(crate) kind: &'static str,
     name: String,
     page: String,
-    domains: BTreeSet<String>,
+    pub(crate) domains: BTreeSet<String>,
     /// The id of the organization that it belongs to.
-    pub(super) organization: Option<String>,
+    pub(crate) organization: Option<String>,
     /// For a setup link, whether it has not expired.
     pub(super) is_enabled: bool,
     /// The end of the name of a text.
-    pub(super) state: &'static str,
+    pub(crate) state: &'static str,
 }
 
 impl ConnectionLine {
@@ -226,18 +239,11 @@ pub(super) fn describe_own(visit: &Visit, settings: &TenantSettings) -> Value {
 /// Lists all connections, also those of organizations.
 pub(crate) async fn list(visit: Visit) -> Shown {
     let entry = visit.read_tenant().await?;
-    let (settings, q) = (&entry.tenant.settings, visit.value("q").to_lowercase());
-    let mut lines: Vec<_> = list_names(settings, None)
-        .into_iter()
-        .filter(|(name, _)| name.as_str() >= visit.value("cursor"))
-        .filter_map(|(name, kind)| ConnectionLine::find(&visit, settings, kind, name))
-        .filter(|line| line.domains.iter().chain([&line.name]).any(|text| text.contains(&q)))
-        .take(PAGE + 1)
-        .collect();
-    // The cursor is a name, so the connections that share one stay on one page.
-    let next = lines.get(PAGE).map(|line| line.name.clone());
-    lines.retain(|line| Some(&line.name) != next.as_ref());
-    visit.show("connections", json!({"lines": lines, "page": {"next_cursor": next}, "q": q}))
+    let settings = &entry.tenant.settings;
+    let lines = list_names(settings, None).into_iter();
+    let lines = lines.filter_map(|(name, kind)| ConnectionLine::find(&visit, settings, kind, name));
+    let values = json!({"kinds": ConnectionKind::ALL.map(ConnectionKind::name)});
+    visit.show_list("connections", &CONNECTIONS, lines.map(|line| json!(line)), values)
 }
 
 /// Leads from the released URLs of companies, which were the connections with one name.

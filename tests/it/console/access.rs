@@ -124,7 +124,11 @@ async fn the_users_role_gets_the_pages_of_users_and_organizations() {
         assert_eq!(browser.visit(path).await.answer.status, 200, "{path}");
     }
     let made = browser.send_to("/tenants/acme/organizations", &page, &[("name", "Globex")]).await;
-    made.says(200, "/do/delete_organization");
+    made.says(200, "Add a member");
+    browser
+        .visit("/tenants/acme/organizations/globex?tab=settings")
+        .await
+        .says(200, "/do/delete_organization");
     assert_eq!(browser.send_to("/tenants/acme", &page, &[("name", "Mine")]).await.answer.status, 403);
     world.end().await;
 }

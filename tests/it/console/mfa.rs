@@ -57,7 +57,7 @@ async fn one_page_says_and_edits_all_seven_places_that_demand_mfa() {
     for (below, words) in [
         ("/logins", "Open MFA"),
         ("/apis/wiki", "All users need a passkey."),
-        ("/organizations/globex", "Members with the role owner need MFA."),
+        ("/organizations/globex?tab=settings", "Members with the role owner need MFA."),
     ] {
         let page = root.visit(&format!("/tenants/acme{below}")).await;
         page.says(200, words);

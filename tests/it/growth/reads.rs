@@ -166,6 +166,11 @@ const MORE_QUERIES: &[(&str, &[&str])] = &[
     ("console /audit", &["user=USER"]),
     ("/t/{slug}/account/keys", &["of=large"]),
     ("/t/{slug}/account/organization", &["organization=large&format=csv", "tab=invitations", "tab=settings"]),
+    ("console /tenants/{slug}/organizations", &["format=csv"]),
+    (
+        "console /tenants/{slug}/organizations/{id}",
+        &["format=csv", "tab=invitations", "tab=connections", "tab=keys", "tab=settings"],
+    ),
     ("console /audit/download", &["user=USER&format=csv"]),
     ("console /tenants/{slug}/people", &["q=aged", "role=half", "format=csv"]),
     ("console /tenants/{slug}/people/{id}", &["tab=access", "tab=security", "tab=history"]),
