@@ -2,7 +2,8 @@
 
 use clap::Args;
 use hellojohn_api::operations::access_lists::{
-    AllowedApplication, AllowedUser, ListAllowedApplications, ListAllowedUsers,
+    AllowedApplication, AllowedUser, AllowedUserSearch, ListAllowedApplications, ListAllowedUsers,
+    describe_through,
 };
 use hellojohn_control::{ClientId, Slug};
 use serde_json::{Value, json};
@@ -13,12 +14,15 @@ use crate::error::CommandError;
 use crate::terminal::{cell, table};
 use crate::user_argument::UserArgument;
 
+const ORDERS: [&str; 4] = ["name_asc", "name_desc", "last_used_at_asc", "last_used_at_desc"];
+
 /// List the users who may open an application
 ///
 /// The list has the groups that give the access, and the last use that the audit log knows.
 #[derive(Debug, Args)]
 #[command(after_long_help = "Examples:
   hellojohn admin clients users --tenant acme gitea
+  hellojohn admin clients users --tenant acme gitea --sort last_used_at_asc
   hellojohn admin clients users --tenant acme gitea --csv > gitea.csv")]
 pub struct AllowedUsersArgs {
     /// Tenant of the client
@@ -27,6 +31,12 @@ pub struct AllowedUsersArgs {
     /// Client id
     #[arg(value_name = "CLIENT_ID", value_parser = ClientId::parse)]
     client_id: ClientId,
+    /// Beginnings of words of the name, the email address or the username
+    #[arg(long, value_name = "WORDS")]
+    search: Option<String>,
+    /// Order of the list. The default is by id, and with --search by name
+    #[arg(long, value_name = "ORDER", value_parser = ORDERS)]
+    sort: Option<String>,
     /// Print a CSV file for spreadsheets
     #[arg(long)]
     csv: bool,
@@ -37,13 +47,20 @@ pub struct AllowedUsersArgs {
 impl AllowedUsersArgs {
     pub(crate) async fn run(&self, context: &mut CommandContext<'_>) -> Result<(), CommandError> {
         let api = self.connection.authorised(context).await?;
-        let response = api.list_counted(ListAllowedUsers::call(&self.tenant, &self.client_id)).await?;
+        let query = AllowedUserSearch { search: self.search.clone(), sort: self.sort.clone(), total: None };
+        let response =
+            api.list_counted(ListAllowedUsers::call(&self.tenant, &self.client_id).query(&query)).await?;
         let users: Vec<AllowedUser> = response.body()?;
         if self.csv {
             return context.terminal.raw(&AllowedUser::to_csv(&users));
         }
         let row = |user: &AllowedUser| {
-            vec![user.email.clone(), cell(&user.name), through(&user.through), cell(&user.last_used_at)]
+            vec![
+                user.email.clone(),
+                cell(&user.name),
+                describe_through(&user.through),
+                cell(&user.last_used_at),
+            ]
         };
         let rows: Vec<_> = users.iter().map(row).collect();
         show(context, &response.json, &["USER", "NAME", "THROUGH", "LAST USE"], &rows)
@@ -81,15 +98,16 @@ impl AllowedApplicationsArgs {
             return context.terminal.raw(&AllowedApplication::to_csv(&applications));
         }
         let row = |one: &AllowedApplication| {
-            vec![one.client_id.clone(), one.name.clone(), through(&one.through), cell(&one.last_used_at)]
+            vec![
+                one.client_id.clone(),
+                one.name.clone(),
+                describe_through(&one.through),
+                cell(&one.last_used_at),
+            ]
         };
         let rows: Vec<_> = applications.iter().map(row).collect();
         show(context, &response.json, &["CLIENT", "NAME", "THROUGH", "LAST USE"], &rows)
     }
-}
-
-fn through(roles: &[String]) -> String {
-    if roles.is_empty() { "(everybody)".to_owned() } else { roles.join(", ") }
 }
 
 fn show(

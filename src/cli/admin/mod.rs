@@ -1,5 +1,6 @@
 //! `hellojohn admin …`: the administration API.
 
+mod access_review;
 mod apis;
 mod attributes;
 mod audit;
@@ -19,6 +20,7 @@ mod stats;
 pub mod tenants;
 mod webhooks;
 
+pub use access_review::AccessReviewArgs;
 pub use apis::ApisCommand;
 pub use attributes::AttributesCommand;
 pub use audit::ShowAudit;
@@ -54,6 +56,7 @@ use crate::terminal::{cell, table};
 #[derive(Debug, Subcommand)]
 pub enum AdminCommand {
     Audit(ShowAudit),
+    AccessReview(AccessReviewArgs),
     Stats(ShowStats),
     BulkChanges(ShowBulkChanges),
     /// List, show, create, change and delete tenants
@@ -98,6 +101,7 @@ impl AdminCommand {
         block_on(async {
             match self {
                 AdminCommand::Audit(audit) => audit.run(context).await,
+                AdminCommand::AccessReview(review) => Box::pin(review.run(context)).await,
                 AdminCommand::Stats(stats) => stats.run(context).await,
                 AdminCommand::BulkChanges(changes) => changes.run(context).await,
                 AdminCommand::Tenants(tenants) => tenants.run(context).await,

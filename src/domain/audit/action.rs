@@ -155,6 +155,8 @@ stable_names! {
         ApproveAccess = "access.approve",
         /// An approver declined such a request.
         DeclineAccess = "access.decline",
+        /// The list of all users' access to all applications was begun.
+        ReviewAccess = "access.review",
         /// An organization was created.
         CreateOrganization = "organization.create",
         /// An organization was edited, disabled or enabled.

@@ -111,6 +111,12 @@ impl CohortReader<'_> {
         self.unread = UnreadUsers::After(user.0);
     }
 
+    /// Leaves out all other users. Call it first.
+    pub(crate) fn restrict_to(&mut self, mut users: Vec<Uuid>) {
+        users.sort_unstable();
+        self.unread = UnreadUsers::Listed(users);
+    }
+
     /// Leaves out users whom the `access` of each of these clients refuses in each state, if that leaves only few.
     ///
     /// # Errors

@@ -3,10 +3,11 @@
 use std::collections::BTreeMap;
 
 use hellojohn_api::operations::access_lists::{AllowedApplication, AllowedUser};
-use hellojohn_control::documents::Client;
+use hellojohn_control::documents::{Client, Tenant};
 use hellojohn_control::{ClientId, Slug, Timestamp};
-use hellojohn_domain::accounts::user::{User, UserId};
+use hellojohn_domain::accounts::user::UserId;
 use hellojohn_store::UnitOfWork;
+use hellojohn_store::pg::sessions::live_logins::AccountWithLinks;
 use uuid::Uuid;
 
 use super::UserService;
@@ -56,7 +57,8 @@ impl UserService {
             }
         }
         let mut work = self.0.stores.read(&entry.tenant).await?;
-        Ok((describe_users(&mut work, client, allowed).await?, is_first.then_some(total)))
+        let allowed: Vec<(Uuid, Vec<String>)> = allowed.into_iter().collect();
+        Ok((describe_users(&mut work, &entry.tenant, client, allowed).await?, is_first.then_some(total)))
     }
 
     /// The next applications that the user may open, by client id, and their total.
@@ -85,13 +87,13 @@ impl UserService {
         let total = allowed.len();
         allowed.retain(|(client, _)| after.is_none_or(|after| client.client_id > *after));
         allowed.truncate(limit);
-        let names: Vec<&str> = allowed.iter().map(|(client, _)| client.client_id.as_str()).collect();
-        let uses = work.users().last_uses(&[id.0], &names).await?;
+        let clients: Vec<&Client> = allowed.iter().map(|(client, _)| *client).collect();
+        let uses = LastUses::read(&mut work, &[id.0], &clients).await?;
         let items = allowed.into_iter().map(|(client, through)| AllowedApplication {
             client_id: client.client_id.as_str().to_owned(),
             name: client.name.clone(),
             through,
-            last_used_at: last_use(&uses, id.0, client),
+            last_used_at: uses.find(id.0, client),
         });
         Ok((items.collect(), total))
     }
@@ -109,30 +111,60 @@ fn keep_first(allowed: &mut AdmittedUsers, limit: usize, users: &[Uuid], through
     }
 }
 
-async fn describe_users(
+/// `allowed` has the users in the order of the list, each with the groups and roles that give the access.
+pub(super) async fn describe_users(
     work: &mut UnitOfWork,
+    tenant: &Tenant,
     client: &Client,
-    allowed: AdmittedUsers,
+    allowed: Vec<(Uuid, Vec<String>)>,
 ) -> Result<Vec<AllowedUser>> {
-    let ids: Vec<Uuid> = allowed.keys().copied().collect();
+    let ids: Vec<Uuid> = allowed.iter().map(|(id, _)| *id).collect();
     let accounts = work.live_logins().accounts(&ids).await?;
-    let uses = work.users().last_uses(&ids, &[client.client_id.as_str()]).await?;
+    let uses = LastUses::read(work, &ids, &[client]).await?;
     // A user who was deleted just now keeps the place, because a shorter page would end the list.
     let items = allowed.into_iter().map(|(id, through)| {
-        let user = accounts.iter().map(|account| &account.user).find(|user| user.id.0 == id);
+        let account = accounts.iter().find(|account| account.user.id.0 == id);
         AllowedUser {
             id: id.to_string(),
-            email: user.map_or("", User::label).to_owned(),
-            name: user.and_then(User::name),
+            email: account.map_or("", |account| account.user.label()).to_owned(),
+            name: account.and_then(|account| account.user.name()),
+            expires_at: account.and_then(|account| find_expiry(tenant, account, &through)),
             through,
-            last_used_at: last_use(&uses, id, client),
+            last_used_at: uses.find(id, client),
         }
     });
     Ok(items.collect())
 }
 
-/// A use from before the client was created is that of a former client with its name.
-fn last_use(uses: &[(Uuid, String, Timestamp)], user: Uuid, client: &Client) -> Option<Timestamp> {
-    let found = uses.iter().find(|(id, name, _)| *id == user && name == client.client_id.as_str());
-    found.map(|(.., at)| *at).filter(|at| *at >= client.created_at)
+/// When the account expires, or the last of the groups and roles that give the access.
+pub(super) fn find_expiry(
+    tenant: &Tenant,
+    account: &AccountWithLinks,
+    through: &[String],
+) -> Option<Timestamp> {
+    let expiries = account.roles.expiries(tenant);
+    let ends: Option<Vec<Timestamp>> = through.iter().map(|name| expiries.get(name).copied()).collect();
+    let last_end = ends.and_then(|ends| ends.into_iter().max());
+    last_end.into_iter().chain(account.user.expires_at).min()
+}
+
+/// When users last used applications, by user and client id.
+pub(super) struct LastUses(BTreeMap<Uuid, BTreeMap<String, Timestamp>>);
+
+impl LastUses {
+    pub(super) async fn read(work: &mut UnitOfWork, users: &[Uuid], clients: &[&Client]) -> Result<Self> {
+        let names: Vec<&str> = clients.iter().map(|client| client.client_id.as_str()).collect();
+        let rows = work.users().last_uses(users, &names).await?;
+        let mut uses: BTreeMap<Uuid, BTreeMap<String, Timestamp>> = BTreeMap::new();
+        for (user, client_id, at) in rows {
+            uses.entry(user).or_default().insert(client_id, at);
+        }
+        Ok(Self(uses))
+    }
+
+    /// A use from before the client was created is that of a former client with its name.
+    pub(super) fn find(&self, user: Uuid, client: &Client) -> Option<Timestamp> {
+        let at = self.0.get(&user)?.get(client.client_id.as_str());
+        at.copied().filter(|at| *at >= client.created_at)
+    }
 }

@@ -10,6 +10,8 @@
 //! It may use `accounts`, `sources`, `roles`, the logins and `own_account`. It never writes to the control plane.
 
 mod access_lists;
+mod access_review;
+mod allowed_user_search;
 mod api_keys;
 mod claims_preview;
 mod client_access;
@@ -36,6 +38,7 @@ mod terms;
 
 use std::sync::Arc;
 
+pub use allowed_user_search::{AllowedUserOrder, AllowedUserQuery};
 pub use consents::{ConsentKey, ConsentSearch};
 use hellojohn_cluster::{ControlPlane, Sealing};
 use hellojohn_control::{ClientId, Slug, TenantEntry};

@@ -45,7 +45,10 @@ const MAY_GROW: &[(&str, &[&str])] = &[
         &[
             "predict a change",
             "/v1/admin/tenants/{slug}/clients/{client_id}/users",
+            "/v1/admin/tenants/{slug}/clients/{client_id}/users?total",
             "/v1/admin/tenants/acme/clients/wiki/users",
+            "/v1/admin/tenants/acme/clients/wiki/users?search",
+            "/v1/admin/tenants/acme/clients/wiki/users?total",
             "/v1/admin/tenants/{slug}/clients/{client_id}/provisioning/plan*",
             "console /tenants/{slug}/applications/{id}/access*",
             "console /tenants/{slug}/applications/{id}/provisioning",

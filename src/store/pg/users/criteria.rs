@@ -51,6 +51,8 @@ pub enum UserCriterion {
     Group(Role),
     /// It holds the group or role directly.
     MemberOf(Role),
+    /// It holds one of the groups or roles that are stored under these names.
+    HoldsAny(Vec<String>),
     /// Whether it has `sys_admin` or a `sys:` role.
     Administrator(bool),
     /// It is a member of the organization.
@@ -165,7 +167,7 @@ impl UserCriterion {
             Self::Domain(_) => "split_part(u.email_key, chr(64), 2) = ?",
             Self::Username(_) => "u.username COLLATE \"C\" = ?",
             Self::Custom { .. } => "u.custom ->> (?)[1] = (?)[2]",
-            Self::Role(_) | Self::Group(_) | Self::MemberOf(_) => holds!(),
+            Self::Role(_) | Self::Group(_) | Self::MemberOf(_) | Self::HoldsAny(_) => holds!(),
             Self::Administrator(true) => concat!("(u.sys_admin OR ", holds!(), ")"),
             Self::Administrator(false) => concat!("NOT u.sys_admin AND NOT ", holds!()),
             Self::Organization(_) => OF_ORGANIZATION,
@@ -270,6 +272,7 @@ impl<'a> SearchFilters<'a> {
                 query.bind(roles_that_give(tenant, name.as_str()))
             }
             UserCriterion::MemberOf(name) => query.bind(stored_names(tenant, name.as_str())),
+            UserCriterion::HoldsAny(names) => query.bind(names.clone()),
             UserCriterion::Administrator(_) => query.bind(Vec::from(ADMINISTRATOR_ROLES)),
             UserCriterion::Organization(id) => query.bind(id.0),
             UserCriterion::OrganizationRole(role) => {

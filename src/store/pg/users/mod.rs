@@ -7,6 +7,7 @@ pub mod export;
 pub mod import;
 pub(super) mod last_uses;
 pub mod leaver_evidence;
+mod name_places;
 mod reach;
 pub mod search;
 pub mod sorting;

@@ -85,6 +85,7 @@ impl UserSearch<'_> {
                     (HOLDERS, roles_that_give(tenant, role.as_str()).into_iter().map(str::to_owned).collect())
                 }
                 UserCriterion::MemberOf(role) => (HOLDERS, stored_names(tenant, role.as_str())),
+                UserCriterion::HoldsAny(names) => (HOLDERS, names.clone()),
                 UserCriterion::Administrator(true) => {
                     (ADMINISTRATORS, ADMINISTRATOR_ROLES.map(str::to_owned).into())
                 }
