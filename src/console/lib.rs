@@ -193,11 +193,16 @@ pub fn surface() -> Surface<ConsoleState> {
             applications::form_tabs::exceptions,
         )
         .form("/tenants/{slug}/applications/{id}/access", EVERY_WRITE, applications::client_access::edit)
+        .form(
+            "/tenants/{slug}/applications/{id}/users",
+            ToWrite(users::actions::needs_recent_login),
+            applications::allowed_users::show,
+        )
         .page(
             Get,
-            "/tenants/{slug}/applications/{id}/users",
+            "/tenants/{slug}/access-review",
             Administrator,
-            applications::access_lists::go_to_access,
+            applications::access_lists::download_review,
         )
         .page(
             Get,

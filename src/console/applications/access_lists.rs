@@ -1,24 +1,18 @@
-//! The users who may open an application, and the applications that a user may open, as pages and as CSV.
+//! The applications that a user may open, and the download of all users' access to all applications.
 
-use axum::http::{HeaderValue, header};
-use axum::response::IntoResponse as _;
-use hellojohn_api::operations::access_lists::{AllowedUser, ListAllowedApplications, ListAllowedUsers};
+use futures::FutureExt as _;
+use hellojohn_api::operations::access_lists::{ListAccessReview, ListAllowedApplications, ReviewedUser};
 use hellojohn_api::page::{CountedPage, MAX_LIMIT};
-use hellojohn_api::{ApiCall, Operation};
 use hellojohn_http::pages::table::{ListLayout, ListTable};
-use hellojohn_service::{AdminTask, Code, Error};
-use serde::de::DeserializeOwned;
-use serde_json::json;
-use tokio::time::timeout;
+use hellojohn_service::AdminTask;
+use serde_json::{Value, json};
 
-use super::pages::OpenApplication;
 use crate::Shown;
 use crate::frame::api::{ApiProblem, segment};
-use crate::frame::visit::{Visit, go_to, with_query};
+use crate::frame::visit::Visit;
 use crate::users::list::UserLine;
 
-/// Most rows of a download, which must be ready within the time limit of a request.
-const MAX_DOWNLOAD_ROWS: usize = 20_000;
+const REVIEW: ListLayout = ListLayout { csv: &ReviewedUser::COLUMNS, ..ListLayout::PLAIN };
 
 const USERS_APPLICATIONS: ListLayout = ListLayout {
     name: "allowed",
@@ -28,22 +22,19 @@ const USERS_APPLICATIONS: ListLayout = ListLayout {
     ..ListLayout::PLAIN
 };
 
-/// The list had a tab of its own.
-pub(crate) async fn go_to_access(visit: Visit) -> Shown {
-    OpenApplication::read(&visit).await?;
-    let tab = visit.tenant_page(&format!("/applications/{}/access", segment(&visit.id)));
-    go_to(&with_query(&tab, &["format", "cursor"].map(|name| (name, visit.value(name)))))
+pub(crate) async fn download_review(visit: Visit) -> Shown {
+    let (table, name) = (ListTable::new(&REVIEW, "", ""), format!("access-review-{}", visit.slug));
+    table.stream_csv(&name, move |page| read_review(visit.clone(), page).boxed()).await
 }
 
-pub(super) async fn download_users(visit: &Visit) -> Shown {
-    let users = read_all(visit, ListAllowedUsers::call(&visit.slug, &visit.id)).await?;
-    download(&visit.id, AllowedUser::to_csv(&users))
-}
-
-/// `None` if the users cannot be read in time. The rule above the list must stay editable while their database is down.
-pub(super) async fn read_users(visit: &Visit) -> Option<CountedPage<AllowedUser>> {
-    let call = ListAllowedUsers::call(&visit.slug, &visit.id).cursor(visit.value("cursor"));
-    timeout(visit.app().settings.http.request_timeout / 2, visit.read(call)).await.ok()?.ok()
+async fn read_review(visit: Visit, table: ListTable) -> Result<CountedPage<Value>, ApiProblem> {
+    let page =
+        visit.read(ListAccessReview::call(&visit.slug).limit(MAX_LIMIT).cursor(table.cursor())).await?;
+    let mut items = Vec::new();
+    for cells in page.items.iter().flat_map(ReviewedUser::to_rows) {
+        items.push(ReviewedUser::COLUMNS.into_iter().zip(cells).collect::<Value>());
+    }
+    Ok(CountedPage { items, next_cursor: page.next_cursor, total: None })
 }
 
 pub(crate) async fn applications(visit: Visit) -> Shown {
@@ -68,42 +59,15 @@ pub(crate) async fn read_first_applications(
 }
 
 async fn read_applications(visit: &Visit, user: &str, query: &str) -> Result<ListTable, ApiProblem> {
-    let all = Box::pin(read_all(visit, ListAllowedApplications::call(user).tenant(&visit.slug))).await?;
+    let (mut all, mut next) = (Vec::<Value>::new(), Some(String::new()));
+    while let Some(cursor) = next {
+        let call = ListAllowedApplications::call(user).tenant(&visit.slug).limit(MAX_LIMIT).cursor(&cursor);
+        let page: CountedPage<Value> = visit.send(call).await?.parse()?;
+        all.extend(page.items);
+        next = page.next_cursor;
+    }
     let page_url = visit.tenant_page(&format!("/people/{}/applications", segment(user)));
     let mut table = ListTable::new(&USERS_APPLICATIONS, &page_url, query);
-    table.set_all(all.iter().map(|application| json!(application)));
+    table.set_all(all);
     Ok(table)
-}
-
-/// A file with only a part of the list would pass for the whole, so a longer list is refused.
-async fn read_all<T, O>(visit: &Visit, call: ApiCall<O>) -> Result<Vec<T>, ApiProblem>
-where
-    T: DeserializeOwned,
-    O: Operation<Response = CountedPage<T>> + Clone,
-{
-    let (mut items, mut cursor) = (Vec::new(), String::new());
-    while items.len() < MAX_DOWNLOAD_ROWS {
-        let page: CountedPage<T> =
-            visit.send(call.clone().limit(MAX_LIMIT).cursor(&cursor)).await?.parse()?;
-        if page.total > Some(MAX_DOWNLOAD_ROWS as u64) {
-            break;
-        }
-        items.extend(page.items);
-        let Some(next) = page.next_cursor else { return Ok(items) };
-        cursor = next;
-    }
-    let detail = format!(
-        "a download has at most {MAX_DOWNLOAD_ROWS} rows; use 'hellojohn admin clients users' with --csv"
-    );
-    Err(Error::bad_input(Code::InvalidParameter, detail).into())
-}
-
-fn download(of: &str, csv: String) -> Shown {
-    let name = of.replace(|sign: char| !sign.is_ascii_alphanumeric(), "-");
-    let disposition = format!("attachment; filename=\"access-{name}.csv\"");
-    let headers = [
-        (header::CONTENT_TYPE, HeaderValue::from_static("text/csv; charset=utf-8")),
-        (header::CONTENT_DISPOSITION, HeaderValue::try_from(disposition).map_err(Error::internal)?),
-    ];
-    Ok((headers, csv).into_response())
 }

@@ -12,7 +12,7 @@ use hellojohn_service::{Error, WriteCondition};
 use serde::Serialize;
 use serde_json::{Value, json};
 
-use super::access_lists::{download_users, read_users};
+use super::allowed_users::read_below_rule;
 use super::pages::OpenApplication;
 use crate::Shown;
 use crate::frame::api::ApiProblem;
@@ -103,9 +103,6 @@ pub(super) fn asks_exclusion(visit: &Visit, settings: &TenantSettings) -> bool {
 }
 
 pub(crate) async fn edit(visit: Visit) -> Shown {
-    if !visit.is_post() && visit.value("format") == "csv" {
-        return Box::pin(download_users(&visit)).await;
-    }
     let mut problem = None;
     if visit.is_post() {
         match save(&visit).await {
@@ -117,9 +114,9 @@ pub(crate) async fn edit(visit: Visit) -> Shown {
     let rule =
         if visit.is_post() { AccessChoice::typed(&visit) } else { AccessChoice::stored(&visit, &open) };
     // Below a refused form, the list would not be that of the rule above it.
-    let users = if visit.is_post() { None } else { Box::pin(read_users(&visit)).await };
+    let users = if visit.is_post() { None } else { Box::pin(read_below_rule(&visit, &open)).await };
     let values =
-        json!({"form": {"revision": open.client.revision}, "known": known, "rule": rule, "page": users});
+        json!({"form": {"revision": open.client.revision}, "known": known, "rule": rule, "users": users});
     open.show_tab(&visit, "access", values, problem.as_ref())
 }
 

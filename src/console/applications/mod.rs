@@ -1,6 +1,7 @@
 //! Connecting and managing applications and workloads, with their access, scopes and APIs.
 
 pub(crate) mod access_lists;
+pub(crate) mod allowed_users;
 mod api_keys;
 pub(crate) mod claims_preview;
 pub(crate) mod client_access;

@@ -35,6 +35,7 @@ const TEMPLATES: &[(&str, &str)] = templates![
     "access_question",
     "access_summary",
     "allowed_applications",
+    "allowed_users",
     "api_keys",
     "api_settings",
     "apis",

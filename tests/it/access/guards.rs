@@ -90,6 +90,7 @@ async fn no_route_of_scim_setup_or_the_console_is_open_to_a_stranger() {
         "/applications/{id}/protocol",
         "/applications/{id}/exceptions/settings",
         "/applications/{id}/access",
+        "/applications/{id}/users",
         "/applications/{id}/exceptions",
         "/applications/{id}/provisioning",
         "/applications/{id}/provisioning/settings",

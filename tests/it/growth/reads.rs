@@ -43,7 +43,6 @@ const NOT_VISITED: &[(&str, &[&str])] = &[
             "console /tenants/{slug}/companies*",
         ],
     ),
-    ("it leads to the tab Access", &["console /tenants/{slug}/applications/{id}/users"]),
     (
         "it is a step of one login",
         &[
@@ -176,7 +175,7 @@ const MORE_QUERIES: &[(&str, &[&str])] = &[
     ("console /tenants/{slug}/people/{id}", &["tab=access", "tab=security", "tab=history"]),
     ("console /tenants/{slug}/people/{id}/applications", &["format=csv"]),
     ("console /tenants/{slug}/people/{id}/receipt", &["format=csv"]),
-    ("console /tenants/{slug}/applications/{id}/access", &["format=csv"]),
+    ("console /tenants/{slug}/applications/{id}/users", &["format=csv", "sort=last_used_at_asc"]),
 ];
 
 /// Other values for the parameters of a path. Each is visited as a route of its own.

@@ -108,6 +108,19 @@ async fn commands_say_who_has_access_and_who_would_lose_it() {
         &files.run("admin clients users --tenant acme web", 0).await.out,
         &["bob@example.com", "Total: 2"],
     );
+    let found =
+        files.run("admin clients users --tenant acme web --search bob --sort last_used_at_asc", 0).await.out;
+    assert_has(&found, &["bob@example.com", "Total: 1"]);
+    let review = files.run("admin access-review --tenant acme", 0).await.out;
+    assert_has(
+        &review,
+        &["\"client_id\"\r\n", "\"ann@example.com\"", "\"bob@example.com\"", "\"(everybody)\""],
+    );
+    let review = files.run("admin access-review --tenant acme --output json", 0).await.out;
+    assert_eq!(
+        serde_json::from_str::<Value>(&review).unwrap()["items"][1]["applications"][0]["client_id"],
+        "web"
+    );
     let csv = files.run("users applications --tenant acme ann@example.com --csv", 0).await.out;
     assert_has(&csv, &["\"client_id\",\"name\",\"through\",\"last_used_at\"\r\n\"web\","]);
 

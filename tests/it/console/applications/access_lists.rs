@@ -47,11 +47,10 @@ async fn lists_name_who_gets_in_through_which_group_and_when() {
     assert!(web["through"] == json!(["sales"]) && web["last_used_at"].is_string(), "{web}");
 
     let (mut root, _) = world.in_console("local", ROOT).await;
-    // The URL of the former tab leads to the rule, with the list below it.
-    let access = root.visit("/tenants/acme/applications/web/users").await;
-    assert_eq!(access.url.path(), "/tenants/acme/applications/web/access");
+    let access = root.visit("/tenants/acme/applications/web/access").await;
     access.says(200, "Who may use it: <strong>engineering");
     access.says(200, "Users who may open it: 736");
+    assert_eq!(root.visit(&access.link("Last use")).await.url.path(), "/tenants/acme/applications/web/users");
     root.visit("/tenants/acme/applications/closed/access").await.says(200, "Nobody may open it yet");
     let csv = root.visit("/tenants/acme/applications/web/users?format=csv").await.text();
     assert_eq!(csv.lines().count(), 737);

@@ -1,6 +1,7 @@
 //! The pages of applications, APIs and workloads.
 
 mod access_lists;
+mod access_review;
 mod apis;
 mod connect;
 mod exceptions;
