@@ -4,9 +4,14 @@ use hellojohn_api::page::CountedPage;
 use hellojohn_domain::search_text::{SearchWords, fold};
 use serde_json::Value;
 
-use super::{ListTable, field_of, split_order, text_of};
+use super::{ListLayout, ListTable, field_of, split_order, text_of};
 
 impl ListTable {
+    /// The first rows of a longer list. It shows no total, which would pass for that of the list.
+    pub fn excerpt(rows: impl IntoIterator<Item = Value>) -> Self {
+        Self { rows: rows.into_iter().collect(), ..Self::new(&ListLayout::PLAIN, "", "") }
+    }
+
     /// Takes all rows of the list, and keeps those of the requested page. For a download it keeps all that match.
     pub fn set_all(&mut self, rows: impl IntoIterator<Item = Value>) {
         let words = SearchWords::parse(self.value("q"));

@@ -64,6 +64,7 @@ pub struct ListTable {
     rows: Vec<Value>,
     next_cursor: Option<String>,
     total: Option<u64>,
+    page_size: usize,
 }
 
 impl ListTable {
@@ -83,7 +84,14 @@ impl ListTable {
             rows: Vec::new(),
             next_cursor: None,
             total: None,
+            page_size: DEFAULT_LIMIT,
         }
+    }
+
+    /// Shorter pages, for a list that shares its page with other things.
+    #[must_use]
+    pub fn with_page_size(self, page_size: usize) -> Self {
+        Self { page_size, ..self }
     }
 
     /// `q` or a filter; empty if it is not set.
@@ -112,7 +120,7 @@ impl ListTable {
 
     /// How many rows to read.
     pub fn limit(&self) -> usize {
-        if self.wants_csv() { MAX_LIMIT } else { DEFAULT_LIMIT }
+        if self.wants_csv() { MAX_LIMIT } else { self.page_size }
     }
 
     /// Whether the request is for the download.

@@ -152,3 +152,15 @@ async fn a_streamed_download_is_whole_or_fails() {
     assert_eq!(read_body(download(2).await.unwrap()).await, None);
     assert!(download(0).await.is_err());
 }
+
+#[test]
+fn a_list_can_have_shorter_pages_and_an_excerpt_has_no_total() {
+    let rows = || (0..20).map(|id| json!({"id": id}));
+    let mut table = ListTable::new(&ListLayout::PLAIN, "/list", "").with_page_size(15);
+    table.set_all(rows());
+    let shown = json!(table);
+    assert_eq!(shown["pages"]["next"], "/list?cursor=15&page=2");
+    assert_eq!(shown["is_partial"], false);
+    let excerpt = json!(ListTable::excerpt(rows()));
+    assert!(excerpt["total"].is_null() && excerpt["rows"][19]["id"] == 19, "{excerpt}");
+}

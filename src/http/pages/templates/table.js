@@ -57,26 +57,31 @@ function keepTabStops(rows, current) {
 }
 
 for (const list of document.querySelectorAll(".table-list")) {
-  const rows = [...list.querySelectorAll("tbody tr")];
-  const boxes = rows.map((row) => row.querySelector(".pick input")).filter((box) => box instanceof HTMLInputElement);
+  // A live list gets new rows, so each key looks them up again.
+  const findRows = () => [...list.querySelectorAll("tbody tr")].filter((row) => row.querySelector(CONTROLS));
+  const boxes = [...list.querySelectorAll("tbody .pick input")].filter((box) => box instanceof HTMLInputElement);
   const select = boxes.length > 0 ? watchSelection(list, boxes) : null;
-  if (select) keepTabStops(rows, rows[0]);
-  rows.forEach((row, at) => {
-    if (select) row.addEventListener("focusin", () => keepTabStops(rows, row));
-    row.addEventListener("keydown", (event) => {
-      if (!(event instanceof KeyboardEvent) || event.altKey || event.ctrlKey || event.metaKey) return;
-      const from = event.target;
-      // Fields have their own use for these keys.
-      if (!(from instanceof HTMLElement) || from.matches("select, textarea, input:not([type=checkbox])")) return;
-      if (event.key === "Escape") select?.(0, rows.length, false);
-      const to = { ArrowUp: at - 1, ArrowDown: at + 1, Home: 0, End: rows.length - 1 }[event.key];
-      if (to === undefined || !rows[to]) return;
-      const controls = controlsOf(rows[to]);
-      const next = controls[controlsOf(row).indexOf(from)];
-      (next?.checkVisibility() ? next : controls[0])?.focus();
-      if (event.shiftKey) select?.(at, to, true);
-      event.preventDefault();
-    });
+  if (select) {
+    const rows = findRows();
+    keepTabStops(rows, rows[0]);
+    for (const row of rows) row.addEventListener("focusin", () => keepTabStops(rows, row));
+  }
+  list.addEventListener("keydown", (event) => {
+    if (!(event instanceof KeyboardEvent) || event.altKey || event.ctrlKey || event.metaKey) return;
+    const from = event.target;
+    // Fields have their own use for these keys.
+    if (!(from instanceof HTMLElement) || from.matches("select, textarea, input:not([type=checkbox])")) return;
+    const rows = findRows();
+    const at = rows.findIndex((row) => row.contains(from));
+    if (at < 0) return;
+    if (event.key === "Escape") select?.(0, rows.length, false);
+    const to = { ArrowUp: at - 1, ArrowDown: at + 1, Home: 0, End: rows.length - 1 }[event.key];
+    if (to === undefined || !rows[to]) return;
+    const controls = controlsOf(rows[to]);
+    const next = controls[controlsOf(rows[at]).indexOf(from)];
+    (next?.checkVisibility() ? next : controls[0])?.focus();
+    if (event.shiftKey) select?.(at, to, true);
+    event.preventDefault();
   });
   list.addEventListener("pointerover", ({ target }) => {
     if (!(target instanceof HTMLElement) || !target.matches("td *") || target.title) return;
