@@ -11,6 +11,7 @@ use hellojohn_control::{ClientId, TenantEntry, Timestamp, field};
 use hellojohn_domain::applications::client_kind::is_service;
 use hellojohn_domain::control_plane::config_warnings::find_warnings;
 use hellojohn_domain::oauth::consent::ADMIN_SCOPE;
+use hellojohn_http::pages::table::ListLayout;
 use hellojohn_service::{Code, Error};
 use serde::Serialize;
 use serde_json::{Value, json};
@@ -179,7 +180,8 @@ pub(crate) async fn activity(visit: Visit) -> Shown {
         client_id: Some(visit.id.clone()),
         ..AuditListQuery::default()
     };
-    let events = read_events(&visit, query, 25, "").await?;
+    let mut events = visit.table(&ListLayout::PLAIN).with_page_size(25);
+    read_events(&visit, query, &mut events).await?;
     open.show_tab(&visit, "activity", json!({"events": events}), None)
 }
 

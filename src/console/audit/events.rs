@@ -2,59 +2,45 @@
 
 use hellojohn_api::PageOf;
 use hellojohn_api::operations::audit::{AuditItem, AuditListQuery, ListAuditEvents};
+use hellojohn_api::page::CountedPage;
 use hellojohn_domain::audit::AccountAction;
+use hellojohn_http::pages::table::ListTable;
 use hellojohn_texts::device;
-use serde::Serialize;
+use serde_json::{Value, json};
 
 use super::names::UserNames;
-use super::sentences::{RecordedAction, SentencePart, reason_text};
+use super::sentences::{RecordedAction, reason_text};
 use crate::frame::api::ApiProblem;
 use crate::frame::visit::Visit;
 
-#[derive(Debug, Default, Serialize)]
-pub(crate) struct EventList {
-    pub(crate) items: Vec<EventLine>,
-    pub(crate) next_cursor: Option<String>,
-    shows_tenants: bool,
-}
-
-#[derive(Debug, Serialize)]
-pub(crate) struct EventLine {
-    sentence: Vec<SentencePart>,
-    reason: Option<&'static str>,
-    device: Option<String>,
-    event: AuditItem,
-}
-
-/// One page of events. It can be short and still have a next page.
+/// Fills the table with one page of events. It can be short and still have a next page.
 pub(crate) async fn read_events(
     visit: &Visit,
     mut query: AuditListQuery,
-    limit: usize,
-    cursor: &str,
-) -> Result<EventList, ApiProblem> {
+    table: &mut ListTable,
+) -> Result<(), ApiProblem> {
     query.quick = Some(true);
-    let page = visit.read(ListAuditEvents::call().query(&query).limit(limit).cursor(cursor)).await?;
-    let shows_tenants = query.tenant_id.is_none() && visit.rights().own_tenant().is_none();
-    Ok(EventList { shows_tenants, ..tell_events(visit, page).await })
+    let call = ListAuditEvents::call().query(&query).limit(table.limit()).cursor(table.cursor());
+    let page = visit.read(call).await?;
+    let rows = tell_events(visit, page).await;
+    table.set_page(rows);
+    Ok(())
 }
 
-/// The events of one tenant as sentences.
-pub(crate) async fn tell_events(visit: &Visit, page: PageOf<AuditItem>) -> EventList {
+/// The events as sentences.
+pub(crate) async fn tell_events(visit: &Visit, page: PageOf<AuditItem>) -> CountedPage<Value> {
     let actions: Vec<_> = page.items.iter().map(action_of).collect();
     let names = UserNames::read(visit, &actions).await;
     let language = visit.requester.language;
-    let line = |event: AuditItem| {
-        let sentence = action_of(&event).tell(&names);
-        let reason = event.reason.as_deref().map(|reason| reason_text(language, reason));
-        let device = event.user_agent.as_deref().map(|agent| device(language, Some(agent)));
-        EventLine { sentence, reason, device, event }
+    let row = |event: &AuditItem| {
+        json!({
+            "sentence": action_of(event).tell(&names),
+            "reason": event.reason.as_deref().map(|reason| reason_text(language, reason)),
+            "device": event.user_agent.as_deref().map(|agent| device(language, Some(agent))),
+            "event": event,
+        })
     };
-    EventList {
-        items: page.items.into_iter().map(line).collect(),
-        next_cursor: page.next_cursor,
-        shows_tenants: false,
-    }
+    CountedPage { items: page.items.iter().map(row).collect(), next_cursor: page.next_cursor, total: None }
 }
 
 pub(super) fn action_of(event: &AuditItem) -> RecordedAction<'_> {

@@ -6,20 +6,20 @@ use std::time::Duration;
 use axum::http::{HeaderValue, header};
 use axum::response::IntoResponse as _;
 use hellojohn_api::operations::audit::{AuditItem, AuditListQuery, ListAuditEvents};
-use hellojohn_api::page::{DEFAULT_LIMIT, MAX_LIMIT};
+use hellojohn_api::page::MAX_LIMIT;
 use hellojohn_control::Slug;
 use hellojohn_domain::values::spreadsheet::{csv_head, csv_line};
 use hellojohn_domain::values::typed_time::LocalCalendar;
+use hellojohn_http::pages::table::{ListLayout, ListTable};
 use hellojohn_service::{AdminTask, Code, Error};
 use serde::Serialize;
 use serde_json::{Value, json};
 use tokio::time::Instant;
 
-use super::events::{EventList, action_of, read_events};
+use super::events::{action_of, read_events};
 use super::names::UserNames;
 use super::sentences::action_choices;
 use crate::Shown;
-use crate::frame::api::ApiProblem;
 use crate::frame::visit::{Visit, with_query};
 use crate::users::offered_names::OfferedNames;
 
@@ -37,6 +37,14 @@ const FILTERS: [&str; 12] = [
     "to",
     "changed",
 ];
+/// The tenant is no filter of the table, so that clearing the filters stays in it.
+const EVENTS: ListLayout = ListLayout {
+    name: "audit",
+    filters: &["user", "client_id", "action", "outcome"],
+    more_filters: &["changed", "actor", "target", "from", "time.from", "to", "time.to", "reason", "routine"],
+    csv: &COLUMNS,
+    ..ListLayout::PLAIN
+};
 const COLUMNS: [&str; 17] = [
     "at",
     "tenant_id",
@@ -66,17 +74,24 @@ struct AuditView<'a> {
     filters: BTreeMap<&'a str, &'a str>,
     query: &'a str,
     is_first: bool,
-    events: EventList,
+    events: ListTable,
+    shows_tenants: bool,
     action_choices: Vec<(&'static str, String)>,
     known: OfferedNames,
 }
 
 pub(crate) async fn show(visit: Visit) -> Shown {
-    let cursor = visit.value("cursor");
-    let (events, problem) = match read_page(&visit, cursor).await {
-        Ok(events) => (events, None),
-        Err(problem) if problem.status == 400 => (EventList::default(), Some(problem)),
-        Err(problem) => return Err(problem),
+    let mut events = open_table(&visit);
+    if events.wants_csv() {
+        return Box::pin(download(visit)).await;
+    }
+    let read = match query_of(&visit) {
+        Ok(query) => read_events(&visit, query, &mut events).await,
+        Err(error) => Err(error.into()),
+    };
+    let problem = match read {
+        Err(problem) if problem.status != 400 => return Err(problem),
+        read => read.err(),
     };
     let given = FILTERS.map(|name| (name, visit.value(name)));
     let (query, view) = (with_query("", &given), visit.app().control_plane.plane().view());
@@ -85,8 +100,9 @@ pub(crate) async fn show(visit: Visit) -> Shown {
     let page = AuditView {
         filters: given.into(),
         query: query.trim_start_matches('?'),
-        is_first: cursor.is_empty(),
+        is_first: events.cursor().is_empty(),
         events,
+        shows_tenants: shows_tenants(&visit),
         action_choices: action_choices(visit.requester.language),
         known: entry.map(|entry| OfferedNames::of(&visit, entry)).unwrap_or_default(),
     };
@@ -95,8 +111,9 @@ pub(crate) async fn show(visit: Visit) -> Shown {
 
 /// The part of the page that its script renews.
 pub(crate) async fn live(visit: Visit) -> Shown {
-    let events = read_page(&visit, "").await?;
-    visit.show("events", json!({"events": events}))
+    let (query, mut events) = (query_of(&visit)?, open_table(&visit));
+    read_events(&visit, query, &mut events).await?;
+    visit.show("events", json!({"events": events, "shows_tenants": shows_tenants(&visit)}))
 }
 
 /// Only the file and one page of events are in memory.
@@ -149,8 +166,12 @@ fn csv_row(event: &AuditItem, names: &UserNames<'_>) -> Value {
     row
 }
 
-async fn read_page(visit: &Visit, cursor: &str) -> Result<EventList, ApiProblem> {
-    read_events(visit, query_of(visit)?, DEFAULT_LIMIT, cursor).await
+fn open_table(visit: &Visit) -> ListTable {
+    visit.table_at(&EVENTS, &with_query("/audit", &[("tenant_id", visit.value("tenant_id"))]))
+}
+
+fn shows_tenants(visit: &Visit) -> bool {
+    visit.value("tenant_id").is_empty() && visit.rights().own_tenant().is_none()
 }
 
 fn query_of(visit: &Visit) -> Result<AuditListQuery, Error> {

@@ -124,6 +124,7 @@ const TEMPLATES: &[(&str, &str)] = templates![
     "person_devices",
     "person_mails",
     "person_profile",
+    "person_sessions",
     "person_terms",
     "picker",
     "picker_options",

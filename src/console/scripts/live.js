@@ -14,6 +14,26 @@ const causeOf = (answer, html) => {
   return code || answer.status < 500 ? "refused" : "proxy";
 };
 
+/**
+ * Shows the new part. The filters of a table stay, with what the reader is typing there.
+ * @param {HTMLElement} old
+ * @param {string} html
+ */
+const replacePart = (old, html) => {
+  const { content } = Object.assign(document.createElement("template"), { innerHTML: html });
+  const [tools, newTools] = [old, content].map((root) => root.querySelector(".table-tools"));
+  if (tools && newTools) {
+    tools.lastElementChild?.replaceWith(...newTools.children);
+    while (tools.nextSibling) tools.nextSibling.remove();
+    while (newTools.nextSibling) tools.parentElement?.append(newTools.nextSibling);
+  } else if (newTools) {
+    // An empty table has no filters yet.
+    location.reload();
+  } else {
+    old.replaceChildren(content);
+  }
+};
+
 if (part && control) {
   const box = /** @type {HTMLInputElement} */ (control.querySelector("input"));
   const status = /** @type {HTMLElement | null} */ (control.querySelector("[role=status]"));
@@ -31,8 +51,9 @@ if (part && control) {
       const answer = await fetch(part.dataset.live ?? "", { redirect: "manual", signal });
       const html = await answer.text();
       if (!answer.ok) return causeOf(answer, html);
-      if (html !== last && !part.contains(document.activeElement)) {
-        part.innerHTML = html;
+      const holdsFocus = part.contains(document.activeElement) && !document.activeElement?.closest("[role=search]");
+      if (html !== last && !holdsFocus) {
+        replacePart(part, html);
         last = html;
       }
       renewedAt = Date.now();

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use hellojohn_api::FieldError;
 use hellojohn_api::operations::api_keys::{ApiKeyBody, ListUserApiKeys};
 use hellojohn_api::operations::audit::AuditListQuery;
 use hellojohn_api::operations::consents::{ConsentBody, ListUserConsents, UserConsentFilter};
@@ -14,8 +15,7 @@ use hellojohn_api::operations::users::{
     AccountLink, EditUser, GetUserMfa, ListUserLinks, ListUserPasskeys, ListUserSessions, SessionBody,
     UserPasskey, UserPatch,
 };
-use hellojohn_api::page::MAX_LIMIT;
-use hellojohn_api::{FieldError, PageOf};
+use hellojohn_api::page::{CountedPage, MAX_LIMIT};
 use hellojohn_control::documents::Patch;
 use hellojohn_control::{TenantEntry, Timestamp};
 use hellojohn_domain::accounts::terms::UserTerms;
@@ -23,7 +23,7 @@ use hellojohn_domain::roles::role::Role;
 use hellojohn_http::pages::frame::attribute_fields::{
     AttributeForm, AttributeOffer, SHOWN, read_attribute_patch,
 };
-use hellojohn_http::pages::table::ListTable;
+use hellojohn_http::pages::table::{ListLayout, ListTable};
 use hellojohn_service::sessions::offers_api_keys;
 use hellojohn_service::{AdminTask, Error};
 use hellojohn_texts::{device, text};
@@ -36,14 +36,13 @@ use super::offered_names::OfferedNames;
 use super::user_mails::{MailList, read_mails};
 use crate::Shown;
 use crate::applications::access_lists::read_first_applications;
-use crate::audit::events::{EventList, read_events, tell_events};
+use crate::audit::events::{read_events, tell_events};
 use crate::audit::names::name_client;
-use crate::audit::sentences::SentencePart;
 use crate::forms::day_picker::read_expiry;
 use crate::frame::api::{ApiProblem, ApiReply, segment};
 use crate::frame::visit::{Visit, VisitParts, go_to};
 
-/// Events and sessions on the page.
+/// Rows on a page of the events or the sessions.
 const LATEST: usize = 15;
 
 const TABS: [&str; 4] = ["profile", "access", "security", "history"];
@@ -55,8 +54,7 @@ struct UserView<'a> {
     user: UserLine,
     attributes: AttributeForm<'a>,
     attribute_labels: BTreeMap<String, &'a str>,
-    /// The sessions.
-    page: PageOf<SessionLine>,
+    sessions: ListTable,
     factors: Vec<String>,
     passkeys: Vec<UserPasskey>,
     api_keys: Vec<ApiKeyBody>,
@@ -72,7 +70,7 @@ struct UserView<'a> {
     organizations: Vec<UserOrganization>,
     has_organizations: bool,
     consents: Vec<ConsentBody>,
-    events: EventList,
+    events: ListTable,
     /// The application that the visitor has asked about, the answer, and the groups that it allows.
     check: &'a str,
     access: Option<UserAccess>,
@@ -84,13 +82,6 @@ struct UserView<'a> {
     has_passwords: bool,
     /// Such a user gets no recovery link.
     is_administrator: bool,
-}
-
-#[derive(Serialize)]
-struct SessionLine {
-    device: String,
-    application: Option<SentencePart>,
-    session: SessionBody,
 }
 
 /// Shows a user, and takes the forms that change their profile, attributes and roles.
@@ -124,7 +115,7 @@ fn choose_tab(visit: &Visit) -> &'static str {
     if visit.is_post() {
         return if is_role_form(visit) { "access" } else { "profile" };
     }
-    let filled = [("check", "access"), ("cursor", "security"), ("older", "history")];
+    let filled = [("check", "access"), ("cursor", "security")];
     let filled = filled.into_iter().find(|(parameter, _)| !visit.value(parameter).is_empty());
     TABS.into_iter().find(|tab| *tab == visit.value("tab")).or(filled.map(|(_, tab)| tab)).unwrap_or(TABS[0])
 }
@@ -193,7 +184,7 @@ async fn read_page<'a>(
     }
     let (slug, active) = (&visit.slug, UserConsentFilter { active_only: Some(true.to_string()) });
     let (sessions, links, factors, passkeys, roles, consents, events) = futures::try_join!(
-        visit.read(ListUserSessions::call(id).tenant(slug).limit(LATEST).cursor(visit.value("cursor"))),
+        Box::pin(read_sessions(visit, id)),
         visit.read(ListUserLinks::call(id).tenant(slug)),
         visit.read(GetUserMfa::call(id).tenant(slug)),
         visit.read(ListUserPasskeys::call(id).tenant(slug)),
@@ -221,16 +212,6 @@ async fn read_page<'a>(
     } else {
         Vec::new()
     };
-    let line = |session: SessionBody| SessionLine {
-        device: device(visit.requester.language, session.user_agent.as_deref()),
-        // The client of a browser session is only where its login began.
-        application: session
-            .client_id
-            .as_deref()
-            .filter(|_| session.kind != "browser")
-            .map(|client| name_client(visit, &visit.slug, client)),
-        session,
-    };
     let offer = |_: &str| AttributeOffer::ToAdministrator;
     let attributes =
         AttributeForm::new(&entry.tenant, offer, &user.account.custom, refused, visit.requester.language);
@@ -241,10 +222,7 @@ async fn read_page<'a>(
         user,
         attribute_labels: attributes.labels(),
         attributes,
-        page: PageOf {
-            items: sessions.items.into_iter().map(line).collect(),
-            next_cursor: sessions.next_cursor,
-        },
+        sessions,
         factors: factors.methods,
         passkeys: passkeys.items,
         api_keys,
@@ -271,18 +249,48 @@ async fn read_page<'a>(
     })
 }
 
-async fn read_history(visit: &Visit, id: &str) -> Result<EventList, ApiProblem> {
-    if !visit.rights().may(AdminTask::Read) {
-        let call = ListUserHistory::call(id).tenant(&visit.slug).limit(LATEST).cursor(visit.value("older"));
-        return Ok(tell_events(visit, visit.read(call).await?).await);
-    }
-    let query = AuditListQuery {
-        tenant_id: Some(visit.slug.clone()),
-        user: Some(id.to_owned()),
-        routine: Some(false),
-        ..AuditListQuery::default()
+/// The page has several tables, and only that of the open tab reads the URL.
+fn open_table(visit: &Visit, id: &str, tab: &str) -> ListTable {
+    let query = visit.parts.uri.query().filter(|_| choose_tab(visit) == tab).unwrap_or_default();
+    let page_url = visit.tenant_page(&format!("/people/{}?tab={tab}", segment(id)));
+    ListTable::new(&ListLayout::PLAIN, &page_url, query).with_page_size(LATEST)
+}
+
+async fn read_sessions(visit: &Visit, id: &str) -> Result<ListTable, ApiProblem> {
+    let mut table = open_table(visit, id, "security");
+    let call = ListUserSessions::call(id).tenant(&visit.slug).limit(table.limit()).cursor(table.cursor());
+    let page = visit.read(call).await?;
+    let row = |session: &SessionBody| {
+        // The client of a browser session is only where its login began.
+        let client = session.client_id.as_deref().filter(|_| session.kind != "browser");
+        json!({
+            "device": device(visit.requester.language, session.user_agent.as_deref()),
+            "application": client.map(|client| name_client(visit, &visit.slug, client)),
+            "session": session,
+        })
     };
-    read_events(visit, query, LATEST, "").await
+    let items = page.items.iter().map(row).collect();
+    table.set_page(CountedPage { items, next_cursor: page.next_cursor, total: None });
+    Ok(table)
+}
+
+async fn read_history(visit: &Visit, id: &str) -> Result<ListTable, ApiProblem> {
+    let mut table = open_table(visit, id, "history");
+    if visit.rights().may(AdminTask::Read) {
+        let query = AuditListQuery {
+            tenant_id: Some(visit.slug.clone()),
+            user: Some(id.to_owned()),
+            routine: Some(false),
+            ..AuditListQuery::default()
+        };
+        read_events(visit, query, &mut table).await?;
+    } else {
+        let call = ListUserHistory::call(id).tenant(&visit.slug).limit(table.limit()).cursor(table.cursor());
+        let page = visit.read(call).await?;
+        let rows = tell_events(visit, page).await;
+        table.set_page(rows);
+    }
+    Ok(table)
 }
 
 fn changes_expiry(visit: &VisitParts) -> bool {

@@ -4,7 +4,7 @@ use serde_json::json;
 
 use super::ROOT;
 use crate::harness::stand_ins::sms_gateway::FakeSmsGateway as FakeReceiver;
-use crate::roles::tenant_roles::AUDITOR;
+use crate::roles::tenant_roles::{AUDITOR, SUPPORT};
 use crate::world::World;
 use crate::world::page_browser::VisitedPage;
 
@@ -62,6 +62,55 @@ async fn the_list_of_applications_says_which_require_an_organization() {
     assert!(!portal.text().contains("Everybody with an account"));
     root.visit(&format!("{APPLICATIONS}?q=finance")).await.says(200, "Requires an organization · finance");
     root.visit(&format!("{APPLICATIONS}?kind=service")).await.says(200, "Nothing matches");
+    world.end().await;
+}
+
+/// Adds a user with 60 refused logins, from the IP addresses 192.0.2.1 to 192.0.2.60. Returns the user's id.
+async fn add_user_with_refusals(world: &World) -> String {
+    let id = world.make_user("ann@example.com", true).await;
+    let refusals = "INSERT INTO audit_events (tenant, at, id, action, outcome, reason, actor, target, client_id, request_id, ip) \
+        SELECT tenant, created_at - n * interval '1 second', gen_random_uuid(), 'user.login', 'refused', 'wrong_password', \
+        tenant || '/' || id, id::text, 'web', 'request-' || n, '192.0.2.' || n \
+        FROM users, generate_series(1, 60) n WHERE email = 'ann@example.com'";
+    world.sql(refusals).await;
+    id
+}
+
+#[tokio::test]
+async fn the_audit_keeps_its_tenant_and_filters_in_pages_updates_and_downloads() {
+    let world = World::with_console().await;
+    add_user_with_refusals(&world).await;
+    let (mut root, _) = world.in_console("local", ROOT).await;
+    let first = root.visit("/audit?tenant_id=acme&outcome=refused&from=2020-01-01&time.from=08:30").await;
+    assert_eq!(rows_of(&first).len(), 50);
+    let live = root.visit(&first.after("data-live=\"")).await;
+    assert_eq!(rows_of(&live).len(), 50);
+    assert!(live.link("Next page").starts_with("/audit?tenant_id=acme&outcome=refused&"));
+
+    let second = root.visit(&first.link("Next page")).await;
+    let rest = rows_of(&second);
+    assert!(rest.len() == 10 && rest[9].contains("192.0.2.60<"), "{rest:?}");
+    second.says(200, r#"name="time.from" value="08:30""#);
+    assert_eq!(root.visit(&second.link("Download CSV")).await.text().lines().count(), 61);
+    assert_eq!(second.link("Clear the filters"), "/audit?tenant_id=acme");
+    world.end().await;
+}
+
+#[tokio::test]
+async fn the_history_and_the_sessions_of_a_user_turn_their_own_pages() {
+    let world = World::with_console().await;
+    let path = format!("/tenants/acme/people/{}", add_user_with_refusals(&world).await);
+    world.holder_of(SUPPORT).await;
+    world.login("acme", "ann@example.com").await;
+    for (tenant, email) in [("local", ROOT), ("acme", "sys.tenant-support@example.com")] {
+        let (mut browser, _) = world.in_console(tenant, email).await;
+        let first = browser.visit(&path).await;
+        let second = browser.visit(&first.link("Next page")).await;
+        second.says(200, r#"data-panel="history">"#);
+        assert!(second.text().contains("192.0.2.20<") && !first.text().contains("192.0.2.20<"), "{email}");
+        second.says(200, "/do/end_session?of=");
+        assert!(second.link("Previous page").ends_with("?tab=history"), "{email}");
+    }
     world.end().await;
 }
 

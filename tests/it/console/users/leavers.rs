@@ -65,7 +65,7 @@ async fn the_audit_says_who_made_an_administrator() {
 
     let found = root.visit(&format!("/audit?tenant_id=acme&changed={ADMIN}")).await;
     for words in [
-        "Events found: 1<",
+        "Total: 1<",
         ANN,
         "Given: <span class=\"tag good\"><span title=\"sys:tenant-admin\">Tenant administrator<",
     ] {

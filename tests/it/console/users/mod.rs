@@ -135,12 +135,8 @@ async fn history_audit_and_changes_speak_in_sentences() {
         root.fill_in(&format!("{path}link={id}"), &[]).await.says(200, sentence);
     }
 
-    root.visit("/audit?tenant_id=acme&user=ann@example.com&outcome=refused")
-        .await
-        .says(200, "Events found: 1<");
-    root.visit(&format!("/audit?actor={ROOT}&action=user.session_revoke"))
-        .await
-        .says(200, "Events found: 1<");
+    root.visit("/audit?tenant_id=acme&user=ann@example.com&outcome=refused").await.says(200, "Total: 1<");
+    root.visit(&format!("/audit?actor={ROOT}&action=user.session_revoke")).await.says(200, "Total: 1<");
     let changes = root.visit("/changes?tenant_id=acme&target=web").await;
     world.put_client("acme", "shop", json!({})).await;
     root.visit("/changes?tenant_id=acme&target=shop").await.says(200, "connected the application");

@@ -92,8 +92,14 @@ pub(super) async fn find_why_a_login_failed(walk: &mut ConsoleWalk<'_>, url: &st
 
     walk.click("Audit").await;
     walk.fill("User (email address or ID)", ANN).await;
-    walk.click("Search").await;
+    walk.click("Filter").await;
     walk.see("Wrong password").await;
+    // The live updates bring new rows, and leave what is being typed.
+    walk.fill("User (email address or ID)", "half a name").await;
+    walk.browser.run("document.querySelector('.live input').checked = true").await;
+    walk.browser.run("document.querySelector('tbody').id = 'old'").await;
+    walk.watch_for("tbody:not(#old)").await;
+    assert_eq!(walk.browser.run("return document.activeElement.value").await, "half a name");
     walk.judge("Audit").await;
 }
 

@@ -84,10 +84,10 @@ async fn find_who_made_an_administrator(walk: &mut ConsoleWalk<'_>) {
     walk.click("Audit").await;
     walk.toggle("More filters").await;
     walk.fill("Changed role, group or field", "sys:tenant-admin").await;
-    walk.click("Search").await;
+    walk.click("Filter").await;
     walk.reload_until(&format!("{ROOT} changed the groups or roles of {ANN} · Given: Tenant administrator"))
         .await;
-    walk.see("Events found: 1").await;
+    walk.see("Total: 1").await;
 }
 
 async fn find_as_support_why_a_login_failed(walk: &mut ConsoleWalk<'_>, url: &str) {
