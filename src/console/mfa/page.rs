@@ -4,6 +4,7 @@ use hellojohn_api::operations::organizations::{ListOrganizations, OrganizationBo
 use hellojohn_api::page::MAX_LIMIT;
 use hellojohn_control::{Slug, TenantEntry};
 use hellojohn_domain::control_plane::config_warnings::{ConfigWarning, find_warnings};
+use hellojohn_http::pages::table::ListLayout;
 use hellojohn_service::AdminTask;
 use serde_json::{Value, json};
 
@@ -11,12 +12,22 @@ use super::sentences::RuleLine;
 use crate::Shown;
 use crate::applications::pages::shown_tenant;
 use crate::frame::api::{ApiProblem, segment};
-use crate::frame::visit::{Visit, go_to};
+use crate::frame::visit::{Visit, go_to, with_query};
 use crate::tenants::setting_places::editor_for;
 use crate::users::offered_names::OfferedNames;
 
-/// Rules of organizations on a page.
-const PAGE: usize = 50;
+/// Most rules of organizations in the table. The parameter `after` leads to the following ones.
+const MAX_ORGANIZATIONS: usize = 1000;
+/// The tenant's form follows the table.
+const PAGE_SIZE: usize = 12;
+
+const RULES: ListLayout = ListLayout {
+    name: "rules",
+    searched: &["name", "kind", "rule"],
+    orders: &["place_asc", "name_asc"],
+    csv: &["name", "kind", "rule"],
+    ..ListLayout::PLAIN
+};
 
 pub(crate) async fn edit(visit: Visit) -> Shown {
     // The forms that add a rule name its owner.
@@ -38,8 +49,16 @@ pub(crate) async fn edit(visit: Visit) -> Shown {
     let ruled = Box::pin(read_ruled_organizations(&visit, &entry)).await;
     let is_incomplete = ruled.is_err();
     let mut ruled = ruled.unwrap_or_default();
-    let next = (ruled.len() > PAGE).then(|| ruled[PAGE - 1].slug.clone());
-    ruled.truncate(PAGE);
+    let next = (ruled.len() > MAX_ORGANIZATIONS).then(|| ruled[MAX_ORGANIZATIONS - 1].slug.clone());
+    ruled.truncate(MAX_ORGANIZATIONS);
+    let lines = list_lines(&visit, &entry, &ruled);
+    let page_url = with_query(&visit.tenant_page("/mfa"), &[("after", visit.value("after"))]);
+    let mut table = visit.table_at(&RULES, &page_url).with_page_size(PAGE_SIZE);
+    table.set_all(lines.iter().enumerate().map(|(place, line)| line.to_row(&visit, place)));
+    // The page says that rules are missing, and a file cannot.
+    if table.wants_csv() && !visit.is_post() && !is_incomplete {
+        return Ok(table.csv("mfa-rules"));
+    }
     let organizations = Box::pin(read_offered_organizations(&visit, &entry)).await;
 
     let (tenant, settings) = (shown_tenant(&entry), &entry.tenant.settings);
@@ -47,9 +66,10 @@ pub(crate) async fn edit(visit: Visit) -> Shown {
     warnings.retain(|warning| matches!(warning, ConfigWarning::NoRole { .. }));
     let values = json!({
         "form": editor.view(&tenant, entry.tenant.revision, problem.as_ref()),
-        "lines": list_lines(&visit, &entry, &ruled),
+        "table": table,
+        "has_rules": !lines.is_empty(),
         "is_incomplete": is_incomplete,
-        "page": {"next_cursor": next},
+        "next_after": next,
         "known": OfferedNames::of(&visit, &entry),
         "has_applications": !entry.clients.is_empty(),
         "apis": settings.apis.keys().map(|name| (name, name)).collect::<Vec<_>>(),
@@ -61,10 +81,10 @@ pub(crate) async fn edit(visit: Visit) -> Shown {
     visit.show_again("mfa", values, problem.as_ref())
 }
 
-/// A further page has only the lines of organizations.
+/// With `after`, only the lines of organizations.
 fn list_lines(visit: &Visit, entry: &TenantEntry, organizations: &[OrganizationBody]) -> Vec<RuleLine> {
     let (settings, mut lines) = (&entry.tenant.settings, Vec::new());
-    if visit.value("cursor").is_empty() {
+    if visit.value("after").is_empty() {
         lines.push(RuleLine::of_tenant(visit, settings));
         lines.extend(entry.clients.values().map(|client| RuleLine::of_client(visit, client)));
         lines.extend(settings.apis.iter().map(|(name, api)| RuleLine::of_api(visit, name, api)));
@@ -74,7 +94,7 @@ fn list_lines(visit: &Visit, entry: &TenantEntry, organizations: &[OrganizationB
     lines
 }
 
-/// The organizations with a rule that follow the cursor, and one more than a page if there are more.
+/// The organizations with a rule that follow `after`, and one more than the table takes if there are more.
 async fn read_ruled_organizations(
     visit: &Visit,
     entry: &TenantEntry,
@@ -82,9 +102,11 @@ async fn read_ruled_organizations(
     if entry.tenant.settings.organizations.is_none() {
         return Ok(Vec::new());
     }
-    let (by, after) = (visit.administrator()?, Slug::parse(visit.value("cursor")).ok());
+    let (by, after) = (visit.administrator()?, Slug::parse(visit.value("after")).ok());
     let organizations = &visit.app().organizations;
-    Ok(organizations.list_with_login_rule(&by, &entry.tenant.slug, after.as_ref(), PAGE + 1).await?)
+    Ok(organizations
+        .list_with_login_rule(&by, &entry.tenant.slug, after.as_ref(), MAX_ORGANIZATIONS + 1)
+        .await?)
 }
 
 /// The organizations that the form for a new rule suggests. The visitor can type the slug of any other.

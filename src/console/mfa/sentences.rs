@@ -7,6 +7,7 @@ use hellojohn_control::documents::{Client, LoginLevel, LoginRequirement, TenantA
 use hellojohn_domain::applications::client_kind::is_service;
 use hellojohn_texts::{Language, duration, fill, text};
 use serde::Serialize;
+use serde_json::{Value, json};
 
 use crate::audit::names::client_label;
 use crate::frame::api::segment;
@@ -60,6 +61,21 @@ impl RuleLine {
         let mut words = RuleWords::new(visit, "members");
         words.say_rule(organization.require.as_ref());
         words.into_line(visit, "organizations", organization.slug.as_str(), &organization.name)
+    }
+
+    /// Its row in the table of rules. `place` is its position in the order by kind.
+    pub(super) fn to_row(&self, visit: &Visit, place: usize) -> Value {
+        let kind = match self.kind {
+            "" => "console_nav_tenant".to_owned(),
+            owners => format!("console_mfa_of_{owners}"),
+        };
+        json!({
+            "place": place,
+            "name": self.name,
+            "kind": text(visit.requester.language, &kind),
+            "rule": self.sentences.join(" "),
+            "form": self.form,
+        })
     }
 }
 

@@ -48,7 +48,7 @@ async fn one_page_says_and_edits_all_seven_places_that_demand_mfa() {
         page.says(200, sentences);
     }
     assert!(!page.text().contains("initech"));
-    root.fill_in(MFA, &[("settings.logins.requireMfa", "true")]).await.says(200, "<p>All users need MFA.");
+    root.fill_in(MFA, &[("settings.logins.requireMfa", "true")]).await.says(200, ">All users need MFA.");
 
     assert_eq!(stored(&world, "/clients/web").await["require"]["maxAgeSeconds"], 7200);
     assert_eq!(stored(&world, "").await["settings"]["apis"]["wiki"]["require"]["level"], "passkey");
@@ -67,22 +67,26 @@ async fn one_page_says_and_edits_all_seven_places_that_demand_mfa() {
 }
 
 #[tokio::test]
-async fn the_rules_of_many_organizations_go_on_on_the_next_page() {
+async fn the_rules_of_many_organizations_are_searched_and_none_is_lost() {
     let world = World::with_console().await;
     world.set(json!({"organizations": {}})).await;
-    world.add_organization_named("c100").await;
-    let ruled = world.at_organizations("PATCH", "/c100", json!({"require": {"level": "mfa"}})).await;
+    world.add_organization_named("c1000").await;
+    let ruled = world.at_organizations("PATCH", "/c1000", json!({"require": {"level": "mfa"}})).await;
     assert_eq!(ruled.status, 200, "{}", ruled.text());
     let copies = "INSERT INTO organizations (tenant, id, slug, name, name_key, is_active, require, custom, created_at, updated_at) \
         SELECT tenant, gen_random_uuid(), 'c' || n, 'Customer ' || n, 'customer ' || n, true, require, custom, created_at, updated_at \
-        FROM organizations, generate_series(101, 150) n";
+        FROM organizations, generate_series(1001, 2000) n";
     world.sql(copies).await;
     let (mut root, _) = world.in_console("local", ROOT).await;
     let first = root.visit(MFA).await;
-    first.says(200, "cursor=c149");
-    assert_eq!(first.text().matches("All members need MFA.").count(), 50);
-    let second = root.visit(&format!("{MFA}?cursor=c149")).await;
-    second.says(200, "<strong>Customer 150</strong>");
-    assert_eq!(second.text().matches("All members need MFA.").count(), 1);
+    first.says(200, "Total: 1\u{202f}000<");
+    assert_eq!(first.text().matches("All members need MFA.").count(), 12);
+    let found = root.visit(&format!("{MFA}?q=1777+customer")).await;
+    found.says(200, "Total: 1<");
+    let file = root.visit(&found.link("Download CSV")).await;
+    file.says(200, r#""Customer 1777","Organization","All members need MFA.""#);
+    let rest = root.visit(&format!("{MFA}{}", first.link("Show the next organizations"))).await;
+    rest.says(200, ">Customer 2000<");
+    rest.says(200, "Total: 1<");
     world.end().await;
 }
