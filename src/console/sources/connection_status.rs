@@ -4,6 +4,7 @@ use hellojohn_api::operations::sources::GetSourceActivity;
 use hellojohn_control::Timestamp;
 use hellojohn_control::documents::TenantSettings;
 use hellojohn_domain::sources::activity::SourceActivity;
+use hellojohn_http::pages::table::ListTable;
 use hellojohn_service::console::link_covers_its_parts;
 use hellojohn_store::pg::sources::activity::{MAX_COUNTED_MEMBERS, MAX_COUNTED_USERS};
 use serde::Serialize;
@@ -38,9 +39,14 @@ pub(super) async fn read_status(visit: &Visit, settings: &TenantSettings, kind: 
     }
     let organization = line.as_ref().map_or_else(|| visit.given("of"), |line| line.organization.clone());
     let organization = organization.filter(|_| settings.organizations.is_some());
+    let users = activity.iter().flat_map(|activity| &activity.recent_users).map(|user| json!(user));
+    let groups = activity.iter().flat_map(|activity| &activity.recent_groups).map(|group| json!(group));
+    let (users, groups) = (ListTable::excerpt(users), ListTable::excerpt(groups));
     json!({
         "line": line,
         "activity": activity,
+        "sent_users": users,
+        "sent_groups": groups,
         "link": link,
         "organization_page": organization.map(|id| link_to_connections(visit, &id)),
         "max_users": MAX_COUNTED_USERS,

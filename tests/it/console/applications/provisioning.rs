@@ -21,7 +21,10 @@ async fn outbound_scim_is_set_up_started_and_removed() {
     world.sql("UPDATE users SET email_verified = true").await;
     root.fill_in(TAB, &[]).await.says(200, "Running");
     ProvisionedWiki { world: &world }.settle().await;
-    root.visit(TAB).await.says(200, "ann@example.com");
+    let results = root.visit(TAB).await;
+    results.says(200, ">ann@example.com<");
+    root.visit(&results.link("Download CSV")).await.says(200, "\n\"ann@example.com\",");
+    root.visit(&format!("{TAB}?only=failed")).await.says(200, "Nothing matches");
     assert_eq!(server.all("Users").len(), 1);
     root.fill_in("/tenants/acme/do/delete_provisioning?of=wiki", &[]).await.says(200, "No outbound SCIM");
     world.end().await;
