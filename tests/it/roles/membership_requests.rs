@@ -121,6 +121,36 @@ async fn only_a_present_approver_decides_and_a_declined_user_waits() {
 }
 
 #[tokio::test]
+async fn an_approver_searches_many_requests_and_keeps_the_search() {
+    let world = World::new().await;
+    let [_, ada_id] = with_approvers(&world).await;
+    change_members(&world, "leads", json!({"add": [ada_id]})).await;
+    let (mut ann, mut ada) = (logged_in(&world, ANN).await, logged_in(&world, ADA).await);
+    let denied = ann.open_login(&ASK).await;
+    ask_for_finance(&mut ann, &denied).await;
+    let users = "INSERT INTO users (tenant, id, email, email_key, created_at, updated_at) \
+        SELECT 'acme', gen_random_uuid(), email, email, now(), now() \
+        FROM generate_series(1, 59) n, concat('u', n, '@d', n % 10, '.example') email";
+    world.sql(users).await;
+    let requests = "INSERT INTO membership_requests (tenant, id, user_id, role, client_id, created_at, expires_at) \
+        SELECT u.tenant, gen_random_uuid(), u.id, r.role, r.client_id, r.created_at, r.expires_at \
+        FROM users u, membership_requests r WHERE u.email LIKE 'u%.example'";
+    world.sql(requests).await;
+    let all = ada.open(REQUESTS).await;
+    all.shows(200, "Total: 60<");
+    all.shows(200, "Next page");
+
+    let found = ada.open(&format!("{REQUESTS}&q=d3")).await;
+    found.shows(200, "Total: 6<");
+    let action = found.leads_to(&found.after("method=\"post\" action=\""));
+    let (token, id) = (found.token(), found.after("name=\"decline\" value=\""));
+    let done = ada.post(&action, &[], &[("csrf_token", token.as_str()), ("decline", id.as_str())]).await;
+    done.shows(200, "is declined");
+    done.shows(200, "Total: 5<");
+    world.end().await;
+}
+
+#[tokio::test]
 async fn an_approval_leaves_a_mapped_membership_to_its_source() {
     let world = World::new().await;
     let [ann_id, ada_id] = with_approvers(&world).await;

@@ -1,6 +1,6 @@
 //! `/account/requests`: an approver decides requests to join a group.
 
-use axum::extract::State;
+use axum::extract::{RawQuery, State};
 use axum::http::StatusCode;
 use axum::response::Response;
 use hellojohn_control::ClientId;
@@ -10,22 +10,39 @@ use hellojohn_service::roles::RoleService;
 use hellojohn_service::{Code, Result};
 use hellojohn_store::pg::roles::membership_requests::MembershipRequest;
 use hellojohn_texts::{day, fill};
+use minijinja::value::Serde;
 use minijinja::{Value, context};
+use serde_json::json;
 
-use super::account_page::{AccountPage, account_error};
+use super::account_page::{AccountPage, account_error, path_of};
 use super::nothing_to_do;
 use crate::ApiResult;
+use crate::pages::table::{ListLayout, ListTable};
 use crate::server::extract::Extracted;
 
 const PAGE: &str = "account_requests";
+/// Fewer requests need no search field.
+const SEARCHED_FROM: usize = 10;
 
-pub(super) async fn show(State(roles): State<RoleService>, page: AccountPage) -> ApiResult<Response> {
-    Ok(page.show(PAGE, values(&roles, &page).await?)?)
+const REQUESTS: ListLayout = ListLayout {
+    name: "requests",
+    searched: &["user", "group", "client", "reason"],
+    orders: &["place_asc", "user_asc"],
+    ..ListLayout::PLAIN
+};
+
+pub(super) async fn show(
+    State(roles): State<RoleService>,
+    RawQuery(query): RawQuery,
+    page: AccountPage,
+) -> ApiResult<Response> {
+    Ok(page.show(PAGE, values(&roles, &page, query.as_deref()).await?)?)
 }
 
 pub(super) async fn submit(
     State(roles): State<RoleService>,
     Extracted(requester): Extracted<Requester>,
+    RawQuery(query): RawQuery,
     page: AccountPage,
     Extracted(params): Extracted<Params>,
 ) -> ApiResult<Response> {
@@ -37,7 +54,7 @@ pub(super) async fn submit(
         Ok(()) => Box::pin(roles.decide_membership_request(&requester, &page.login, id, is_approved)).await,
         Err(error) => Err(error),
     };
-    let values = values(&roles, &page).await?;
+    let values = values(&roles, &page, query.as_deref()).await?;
     let Err(error) = decided else {
         return Ok(page.show_done(
             PAGE,
@@ -54,25 +71,37 @@ pub(super) async fn submit(
     Ok(page.show_error(PAGE, values, error, told)?)
 }
 
-async fn values(roles: &RoleService, page: &AccountPage) -> Result<Value> {
+async fn values(roles: &RoleService, page: &AccountPage, query: Option<&str>) -> Result<Value> {
     let requests = match Box::pin(roles.list_membership_requests(&page.login)).await {
         Err(error) if error.code() == Code::UnmetAuthenticationRequirements => {
-            return Ok(context! { needs_mfa => true, requests => Vec::<Value>::new() });
+            return Ok(context! { needs_mfa => true });
         }
         listed => listed?,
     };
     let language = page.request.language;
-    let shown = |request: &MembershipRequest| {
+    let row = |(place, request): (usize, &MembershipRequest)| {
         let client = ClientId::parse(&request.client_id).ok().and_then(|id| page.tenant.client_name(&id));
         let client = client.filter(|name| !name.is_empty()).unwrap_or(request.client_id.as_str());
         let date = day(language, request.created_at);
         let places = [("group", request.group.as_str()), ("client", client), ("date", date.as_str())];
-        context! {
-            id => request.id.to_string(),
-            user => request.user.label(),
-            text => fill(language, "access_request_text", &places),
-            reason => request.reason.as_deref(),
-        }
+        json!({
+            "id": request.id.to_string(),
+            "place": place,
+            "user": request.user.label(),
+            "group": request.group,
+            "client": client,
+            "text": fill(language, "access_request_text", &places),
+            "reason": request.reason,
+        })
     };
-    Ok(context! { needs_mfa => false, requests => requests.iter().map(shown).collect::<Vec<Value>>() })
+    let mut table =
+        ListTable::new(&REQUESTS, &page.request.link_to(&path_of(PAGE)), query.unwrap_or_default());
+    table.set_all(requests.iter().enumerate().map(row));
+    Ok(context! {
+        needs_mfa => false,
+        has_requests => !requests.is_empty(),
+        has_many => requests.len() >= SEARCHED_FROM,
+        step_url => table.url(),
+        table => Serde(&table),
+    })
 }
