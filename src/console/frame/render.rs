@@ -79,7 +79,6 @@ const TEMPLATES: &[(&str, &str)] = templates![
     "editor",
     "effect_sentences",
     "events",
-    "exception_values",
     "exceptions",
     "explain",
     "explanation",

@@ -1,5 +1,7 @@
 //! The pages that no task passes.
 
+use serde_json::json;
+
 use super::walk::ConsoleWalk;
 use crate::harness::cluster::NAMES;
 
@@ -19,7 +21,6 @@ pub(super) async fn judge_other_pages(walk: &mut ConsoleWalk<'_>) {
         judge_page(walk, &format!("/applications/grafana/{tab}"), "Grafana").await;
     }
     judge_page(walk, "/applications", "Applications").await;
-    judge_page(walk, "/scopes", "Scopes").await;
     judge_page(walk, "/scopes/email", "email").await;
     judge_page(walk, "/keys", "Keys").await;
     judge_page(walk, "/domain", "Own domain").await;
@@ -49,9 +50,7 @@ pub(super) async fn judge_other_pages(walk: &mut ConsoleWalk<'_>) {
 
     walk.open("/tenants").await;
     walk.judge("Tenants").await;
-    let fits_twelve_rows = "const row = document.querySelector('tbody tr').getBoundingClientRect();
-        return row.top + scrollY + 12 * row.height <= 800";
-    assert_eq!(walk.browser.run(fits_twelve_rows).await, true);
+    assert_fits_twelve_rows(walk).await;
 
     walk.renew_login().await;
     judge_page(walk, "/apis/_new", "New API").await;
@@ -73,6 +72,39 @@ pub(super) async fn judge_other_pages(walk: &mut ConsoleWalk<'_>) {
     walk.judge("crm").await;
     judge_page(walk, "/webhooks/crm", "crm").await;
     select_rows_by_keyboard(walk).await;
+    judge_lists_with_long_texts(walk).await;
+}
+
+/// Measures the highest row, so that the list need not have twelve.
+async fn assert_fits_twelve_rows(walk: &ConsoleWalk<'_>) {
+    const FITS: &str =
+        "const rows = [...document.querySelectorAll('tbody tr')].map(row => row.getBoundingClientRect());
+        return rows[0].top + scrollY + 12 * Math.max(...rows.map(row => row.height)) <= 800";
+    assert_eq!(walk.browser.run(FITS).await, true, "{}", walk.browser.url().await);
+}
+
+async fn judge_lists_with_long_texts(walk: &mut ConsoleWalk<'_>) {
+    let groups: Vec<String> = (0..12).map(|number| format!("regional-accounting-{number}")).collect();
+    let api = json!({"resource": "https://ledger.example", "allow": groups});
+    let attribute =
+        json!({"label": "The cost centre that pays for the travel and the equipment of this user"});
+    let tenant = json!({"settings": {"apis": {"ledger": api}, "attributes": {"centre": attribute}}});
+    let wildcards = ["https://shop.example/*", "https://staging.shop.example/*"];
+    let client =
+        json!({"redirect_uris": ["https://shop.example/cb"], "exceptions": {"redirect_uris": wildcards}});
+    let token = walk.cluster.mint_token();
+    walk.cluster.put(&token, "/v1/admin/tenants/acme", &tenant).await;
+    walk.cluster.put(&token, "/v1/admin/tenants/acme/clients/old-shop", &client).await;
+    walk.settle().await;
+    for (path, heading) in [
+        ("/apis", "APIs"),
+        ("/scopes", "Scopes"),
+        ("/attributes", "Attributes"),
+        ("/exceptions", "Exceptions"),
+    ] {
+        judge_page(walk, path, heading).await;
+        assert_fits_twelve_rows(walk).await;
+    }
 }
 
 /// On the page of a webhook.
