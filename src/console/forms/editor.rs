@@ -22,9 +22,6 @@ use super::suggestions::suggestions_for;
 use crate::frame::api::{ApiFuture, ApiProblem};
 use crate::frame::visit::Visit;
 
-/// The title of the section of [`Editor::rest`].
-const REST: &str = "advanced";
-
 /// The form of a document. Wherever it takes paths, that of an object stands for all fields in it.
 pub(crate) struct Editor<'a> {
     visit: &'a Visit,
@@ -148,14 +145,6 @@ impl<'a> Editor<'a> {
             section.opens_when_set = true;
         }
         editor
-    }
-
-    /// Adds a fold with all fields that no earlier section has.
-    pub(crate) fn rest(self) -> Self {
-        let fields = self.fields;
-        let of_values = fields.iter().filter(|field| !matches!(field.control, FormControl::Remove));
-        let paths: Vec<_> = of_values.chain(fields).map(|field| field.path.as_str()).collect();
-        self.fold(REST, &paths)
     }
 
     /// These fields are neither shown nor written.

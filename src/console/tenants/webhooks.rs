@@ -45,6 +45,9 @@ const MESSAGES: ListLayout = ListLayout {
     ..ListLayout::PLAIN
 };
 
+const MAIN_FIELDS: [&str; 7] = ["url", "kind", "format", "events", "authorization", "headers", "maxBacklog"];
+const SIGNATURE_FIELDS: [&str; 2] = ["secret", "nextSecret"];
+
 #[derive(Serialize)]
 struct WebhookSettingsPage {
     form: FormView,
@@ -141,12 +144,11 @@ pub(crate) async fn edit(visit: Visit) -> Shown {
     let name = if is_new { visit.value("name").to_lowercase() } else { visit.id.clone() };
     let mut editor = Editor::new(&visit, &WEBHOOK)
         .at(&field!(Tenant.settings.webhooks[&name]).dotted())
-        .section("", &["url", "kind", "format", "events", "authorization", "headers"])
+        .section("", &MAIN_FIELDS)
         .choices("events", EventType::ALL.iter().map(|of| choice(language, "EventType", of.as_str())))
         .only_if(&["events"], "kind", &["events"])
         .only_if(&["format"], "kind", &["audit", "installation_audit"])
-        .fold("webhook_signatures", &["secret", "nextSecret"])
-        .rest();
+        .fold("webhook_signatures", &SIGNATURE_FIELDS);
     if visit.rights().check_installation().is_err() {
         editor =
             editor.choices("kind", ["events", "audit"].map(|kind| choice(language, "WebhookKind", kind)));
@@ -189,6 +191,14 @@ async fn save(visit: &Visit, editor: &Editor<'_>, name: &str) -> Shown {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn every_field_has_its_place_in_the_form() {
+        for field in WEBHOOK.as_slice() {
+            let path = field.path.as_str();
+            assert!(MAIN_FIELDS.contains(&path) || SIGNATURE_FIELDS.contains(&path), "{path}");
+        }
+    }
 
     #[test]
     fn every_type_of_event_has_a_label() {

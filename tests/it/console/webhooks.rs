@@ -16,6 +16,7 @@ async fn a_webhook_is_added_tested_switched_on_and_deleted() {
     let (mut root, _) = world.in_console("local", ROOT).await;
     let refused = root.fill_in(NEW, &[("name", "CRM"), ("url", &receiver.url), ("events", "users.*")]).await;
     refused.says(422, "matches no event");
+    assert!(!refused.text().contains(">Advanced<"));
     root.send_to(NEW, &refused, &[("events", "user.*")]).await.says(200, ">whsec_");
     root.fill_in(NEW, &[("name", "crm"), ("url", &receiver.url)]).await.says(422, "already in use");
     root.fill_in(&format!("{PAGE}/settings"), &[("maxBacklog", "2000")])
