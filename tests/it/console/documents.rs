@@ -411,7 +411,10 @@ async fn scopes_people_and_events_are_managed_in_the_readers_language() {
     let person = format!("/tenants/acme/people/{ann}");
     root.fill_in(&person, &[("add", "Domain Admins")]).await.says(200, "<strong>Domain Admins");
     let names = [("email", "Ann@example.com"), ("given_name", ""), ("family_name", "<i>Lee")];
-    root.fill_in(&person, &names).await.says(200, ">&lt;i&gt;Lee");
+    let named = root.fill_in(&person, &names).await;
+    named.says(200, ">&lt;i&gt;Lee");
+    named.says(200, r#"portrait" data-letter="&lt;""#);
+    assert!(named.text().find(r#"id="family_name""#) < named.text().find(r#"id="email""#));
 
     let csv =
         root.visit("/audit/download?tenant_id=acme&action=user.roles&from=2027-01-15T08:00&format=csv").await;
