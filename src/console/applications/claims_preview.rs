@@ -23,7 +23,7 @@ pub(crate) async fn show(visit: Visit) -> Shown {
     }
     let mut values = json!({
         "user": user,
-        "scope": visit.value("scope"),
+        "scopes": list_scopes(&visit),
         "organization": visit.value("organization"),
         "has_organizations": open.client.organizations != ClientOrganizations::Off,
         "preview": null,
@@ -45,6 +45,10 @@ pub(crate) async fn show(visit: Visit) -> Shown {
     open.show_tab(&visit, "preview", values, None)
 }
 
+fn list_scopes(visit: &Visit) -> Vec<&str> {
+    visit.values("scope").flat_map(|text| text.split([' ', ','])).filter(|name| !name.is_empty()).collect()
+}
+
 /// `user` is an id or an email address.
 async fn read_preview(
     visit: &Visit,
@@ -58,7 +62,7 @@ async fn read_preview(
     let organization = visit.given("organization").map(|named| OrganizationRef::parse(&named)).transpose();
     let query = ClaimsPreviewQuery {
         client_id: open.client.client_id.clone(),
-        scope: visit.given("scope"),
+        scope: Some(list_scopes(visit).join(" ")).filter(|scope| !scope.is_empty()),
         organization: organization
             .map_err(|why| Error::invalid_field("organization", "invalid_value", why.to_string()))?,
     };

@@ -16,6 +16,7 @@ use super::allowed_users::read_below_rule;
 use super::pages::OpenApplication;
 use crate::Shown;
 use crate::frame::api::ApiProblem;
+use crate::frame::finder::NameKind;
 use crate::frame::visit::{Visit, go_to};
 use crate::sources::logins::WhoRegisters;
 
@@ -105,18 +106,17 @@ pub(super) fn asks_exclusion(visit: &Visit, settings: &TenantSettings) -> bool {
 pub(crate) async fn edit(visit: Visit) -> Shown {
     let mut problem = None;
     if visit.is_post() {
-        match save(&visit).await {
+        match Box::pin(save(&visit)).await {
             Ok(()) => return go_to(&format!("{}?done=saved", visit.parts.uri.path())),
             Err(refusal) => problem = Some(refusal),
         }
     }
-    let (open, known) = (OpenApplication::read(&visit).await?, visit.suggestions().await?);
+    let open = OpenApplication::read(&visit).await?;
     let rule =
         if visit.is_post() { AccessChoice::typed(&visit) } else { AccessChoice::stored(&visit, &open) };
     // Below a refused form, the list would not be that of the rule above it.
     let users = if visit.is_post() { None } else { Box::pin(read_below_rule(&visit, &open)).await };
-    let values =
-        json!({"form": {"revision": open.client.revision}, "known": known, "rule": rule, "users": users});
+    let values = json!({"form": {"revision": open.client.revision}, "rule": rule, "users": users});
     open.show_tab(&visit, "access", values, problem.as_ref())
 }
 
@@ -124,12 +124,19 @@ async fn save(visit: &Visit) -> Result<(), ApiProblem> {
     let (open, choice) = (OpenApplication::read(visit).await?, AccessChoice::typed(visit));
     let mut patch = json!({});
     choice.add_to(&mut patch, open.client.access.as_ref())?;
+    let mut groups = visit.check_names_in(NameKind::GroupOrRole, "chosen").await?;
     match choice.receives {
         "all" => field!(Client.visible_groups).set(&mut patch, Value::Null),
-        "only" => field!(Client.visible_groups).set(&mut patch, json!(choice.visible)),
+        "only" => {
+            let stored = AccessChoice::stored(visit, &open).visible;
+            let added: Vec<_> = choice.visible.difference(&stored).map(|&name| ("visible", name)).collect();
+            groups.extend(visit.check_names(NameKind::Group, &added).await?);
+            field!(Client.visible_groups).set(&mut patch, json!(choice.visible));
+        }
         _ => {}
     }
     let call = PutClient::call(&visit.slug, &visit.id).patch(patch);
     let condition = WriteCondition::Revision(visit.value("revision").parse().unwrap_or(0));
-    visit.call(call.untyped, condition).await.map(drop)
+    visit.call(call.untyped, condition).await?;
+    visit.create_groups(&groups).await
 }

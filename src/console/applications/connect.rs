@@ -26,10 +26,10 @@ use crate::Shown;
 use crate::forms::editor::Editor;
 use crate::forms::fields::{CLIENT, texts_in};
 use crate::frame::api::{ApiProblem, segment};
+use crate::frame::finder::NameKind;
 use crate::frame::visit::{Visit, go_to};
 use crate::sources::logins::WhoRegisters;
 use crate::sources::offers::{posted_values, providers_of_new_application};
-use crate::users::groups::create_new_groups;
 
 /// Kinds of applications that are not in the table.
 const PLAIN: [&str; 6] = ["web", "spa", "mobile", "device", "service", "proxy"];
@@ -54,14 +54,14 @@ pub(crate) async fn connect(visit: Visit) -> Shown {
     };
     let mut problem = None;
     if visit.is_post() {
-        match Box::pin(make_client(&visit, &entry, known, editor.patch())).await {
+        match Box::pin(make_client(&visit, &entry, known, &editor)).await {
             // These have no secret to show.
             Ok(_) if matches!(visit.id.as_str(), "proxy" | "device") => return go_to(&setup_page(&visit)),
             Ok(values) => return visit.show("connected", values),
             Err(refusal) => problem = Some(refusal),
         }
     }
-    let mut values = form_values(&visit, &entry, known.map_or("", |known| known.name)).await?;
+    let mut values = form_values(&visit, &entry, known.map_or("", |known| known.name));
     values["product"] = json!(known.map(|known| json!({"title": known.title, "url": known.url})));
     values["rights"] = json!(editor.view(&Value::Null, 0, problem.as_ref()));
     visit.show_again("connect", values, problem.as_ref())
@@ -103,24 +103,21 @@ async fn connect_by_saml(visit: &Visit, entry: &TenantEntry, preset: Option<&Sam
     };
     let mut problem = None;
     if visit.is_post() {
-        problem = Some(match make_saml_client(visit, entry, preset, editor.patch()).await {
+        problem = Some(match Box::pin(make_saml_client(visit, entry, preset, &editor)).await {
             Ok(page) => return go_to(&page),
             Err(refusal) if refusal.status == StatusCode::PRECONDITION_FAILED => ApiProblem::name_taken(),
             Err(refusal) => refusal,
         });
     }
-    let mut values = form_values(visit, entry, preset.map_or("", |preset| preset.name)).await?;
+    let mut values = form_values(visit, entry, preset.map_or("", |preset| preset.name));
     values["product"] = json!(preset.map(|preset| json!({"title": preset.title, "url": preset.url})));
     values["form"] = json!(editor.view(&Value::Null, 0, problem.as_ref()));
     visit.show_again("connect_saml", values, problem.as_ref())
 }
 
-async fn form_values(visit: &Visit, entry: &TenantEntry, usual_id: &str) -> Result<Value, ApiProblem> {
-    let suggestions = visit.suggestions().await?;
-    Ok(json!({
-        "known": suggestions,
+fn form_values(visit: &Visit, entry: &TenantEntry, usual_id: &str) -> Value {
+    json!({
         "rule": asks_for_access(visit).then(|| AccessChoice::proposed(visit, &entry.tenant.settings)),
-        "creates_groups": !visit.is_post() || !visit.value("create_groups").is_empty(),
         "registration": WhoRegisters::of(&entry.tenant.settings),
         "offers": providers_of_new_application(visit, entry),
         "client_id": if visit.is_post() { visit.value("client_id") } else { usual_id },
@@ -130,7 +127,7 @@ async fn form_values(visit: &Visit, entry: &TenantEntry, usual_id: &str) -> Resu
             "spa" if !visit.is_post() => SPA_PAGE,
             _ => visit.value("url"),
         },
-    }))
+    })
 }
 
 /// The typed client ID, or else the one that the name suggests.
@@ -153,12 +150,13 @@ fn add_access(visit: &Visit, client: &mut Value) -> Result<(), Error> {
     Ok(())
 }
 
-/// Creates the groups that were typed under "Who may use it", if the visitor wants that. Invitations can then offer them.
-async fn create_allowed_groups(visit: &Visit, entry: &TenantEntry) -> Result<(), ApiProblem> {
-    if !asks_for_access(visit) || visit.value("create_groups").is_empty() {
-        return Ok(());
+/// The groups come before the client, because no call may fail between that and the page that shows its secret.
+async fn create_chosen_groups(visit: &Visit, editor: &Editor<'_>) -> Result<(), ApiProblem> {
+    let mut groups = editor.check_names().await?;
+    if asks_for_access(visit) {
+        groups.extend(visit.check_names_in(NameKind::GroupOrRole, "chosen").await?);
     }
-    Box::pin(create_new_groups(visit, entry, &visit.role_names("chosen"))).await
+    Box::pin(visit.create_groups(&groups)).await
 }
 
 pub(crate) async fn create(visit: &Visit, client: &Value) -> Result<Value, ApiProblem> {
@@ -184,15 +182,16 @@ async fn make_saml_client(
     visit: &Visit,
     entry: &TenantEntry,
     preset: Option<&SamlPreset>,
-    mut client: Value,
+    editor: &Editor<'_>,
 ) -> Result<String, ApiProblem> {
+    let mut client = editor.patch();
     if let Some(preset) = preset {
         let url = if preset.url.is_empty() { None } else { Some(typed_url(visit)?) };
         let typed = client.as_object().cloned().unwrap_or_default();
         client = preset.client(url.as_ref().map_or("", BaseUrl::as_str), typed).into();
     }
     add_access(visit, &mut client)?;
-    create_allowed_groups(visit, entry).await?;
+    create_chosen_groups(visit, editor).await?;
     // An empty form would otherwise make a client without SAML.
     if field!(Client.saml).of(&client).is_null() {
         field!(Client.saml).set(&mut client, json!({}));
@@ -220,9 +219,9 @@ async fn make_client(
     visit: &Visit,
     entry: &TenantEntry,
     known: Option<&Application>,
-    rights: Value,
+    editor: &Editor<'_>,
 ) -> Result<Value, ApiProblem> {
-    let url = visit.value("url").trim_end_matches('/');
+    let (url, rights) = (visit.value("url").trim_end_matches('/'), editor.patch());
     let organizations = field!(Client.organizations).of(&rights).clone();
     let mut client: Value = match known {
         Some(known) if known.needs_url() => known.client(typed_url(visit)?.as_str()).into(),
@@ -247,7 +246,7 @@ async fn make_client(
         field!(Client.initiate_login_uri).set(&mut client, json!(login_url));
     }
     add_access(visit, &mut client)?;
-    create_allowed_groups(visit, entry).await?;
+    create_chosen_groups(visit, editor).await?;
     let scopes = Vec::from_iter(texts_in(field!(Client.scopes).of(&client)));
     add_missing_scopes(visit, entry, &scopes).await?;
     // Before the write, because no call may fail between it and the page that shows the secret.

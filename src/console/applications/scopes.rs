@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use hellojohn_api::ApiCall;
 use hellojohn_api::operations::scopes::{PutScopes, PutScopesBody, PutScopesQuery};
-use hellojohn_control::documents::{Scope, ScopeCatalogue};
+use hellojohn_control::documents::Scope;
 use hellojohn_control::{ScopesMode, TenantEntry};
 use hellojohn_domain::applications::missing_scopes;
 use hellojohn_http::pages::table::ListLayout;
@@ -56,10 +56,8 @@ pub(crate) async fn list(visit: Visit) -> Shown {
 
 /// Changes a scope, adds it or removes it. Without a name in the path, the form asks for one.
 pub(crate) async fn edit(visit: Visit) -> Shown {
-    let editor = Editor::new(&visit, &SCOPE)
-        .at("scopes[0]")
-        .section("", &["description", "claims", "claim_sources"])
-        .suggest("claims", ScopeCatalogue::standard().scopes.into_iter().flat_map(|scope| scope.claims));
+    let editor =
+        Editor::new(&visit, &SCOPE).at("scopes[0]").section("", &["description", "claims", "claim_sources"]);
     let name = if visit.id.is_empty() { visit.value("name") } else { visit.id.as_str() };
     let mut problem = None;
     if visit.is_post() {

@@ -7,7 +7,6 @@ use axum::http::{HeaderValue, header};
 use axum::response::IntoResponse as _;
 use hellojohn_api::operations::audit::{AuditItem, AuditListQuery, ListAuditEvents};
 use hellojohn_api::page::MAX_LIMIT;
-use hellojohn_control::Slug;
 use hellojohn_domain::values::spreadsheet::{csv_head, csv_line};
 use hellojohn_domain::values::typed_time::LocalCalendar;
 use hellojohn_http::pages::table::{ListLayout, ListTable};
@@ -21,7 +20,6 @@ use super::names::UserNames;
 use super::sentences::action_choices;
 use crate::Shown;
 use crate::frame::visit::{Visit, with_query};
-use crate::users::offered_names::OfferedNames;
 
 const FILTERS: [&str; 12] = [
     "tenant_id",
@@ -77,7 +75,6 @@ struct AuditView<'a> {
     events: ListTable,
     shows_tenants: bool,
     action_choices: Vec<(&'static str, String)>,
-    known: OfferedNames,
 }
 
 pub(crate) async fn show(visit: Visit) -> Shown {
@@ -94,9 +91,7 @@ pub(crate) async fn show(visit: Visit) -> Shown {
         read => read.err(),
     };
     let given = FILTERS.map(|name| (name, visit.value(name)));
-    let (query, view) = (with_query("", &given), visit.app().control_plane.plane().view());
-    let entry =
-        Slug::parse(visit.value("tenant_id")).ok().and_then(|slug| visit.rights().tenant(&view, &slug).ok());
+    let query = with_query("", &given);
     let page = AuditView {
         filters: given.into(),
         query: query.trim_start_matches('?'),
@@ -104,7 +99,6 @@ pub(crate) async fn show(visit: Visit) -> Shown {
         events,
         shows_tenants: shows_tenants(&visit),
         action_choices: action_choices(visit.requester.language),
-        known: entry.map(|entry| OfferedNames::of(&visit, entry)).unwrap_or_default(),
     };
     visit.show_again("audit", page, problem.as_ref())
 }

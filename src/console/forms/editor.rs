@@ -5,8 +5,8 @@
 
 use std::collections::BTreeMap;
 
-use hellojohn_api::ApiCall;
 use hellojohn_api::operations::tenants::{GetTenant, PutTenant};
+use hellojohn_api::{ApiCall, UntypedCall};
 use hellojohn_control::TenantEntry;
 use hellojohn_control::documents::FieldPath;
 use hellojohn_service::WriteCondition;
@@ -18,9 +18,12 @@ use super::field_view::{ControlValues, FieldView, FieldViewer};
 use super::fields::{DocumentFields, FormControl, FormField, value_at};
 use super::form_errors::LabelledError;
 use super::form_values::{PostedForm, as_shown, patch_between, patched};
-use super::suggestions::suggestions_for;
 use crate::frame::api::{ApiFuture, ApiProblem};
+use crate::frame::finder::NameKind;
 use crate::frame::visit::Visit;
+
+/// The field that gives a source to an organization.
+const ORGANIZATION: &str = "organization";
 
 /// The form of a document. Wherever it takes paths, that of an object stands for all fields in it.
 pub(crate) struct Editor<'a> {
@@ -39,7 +42,6 @@ pub(crate) struct Editor<'a> {
 struct FieldExtras {
     is_left_out: bool,
     choices: Vec<(String, String)>,
-    suggestions: Option<Vec<String>>,
     preset: Option<Value>,
     /// A control, and the values for which the field is shown. Blanks separate them.
     only_if: Option<String>,
@@ -88,7 +90,6 @@ struct EditedField {
     was: String,
     /// What another administrator has stored since the form was opened.
     theirs: Option<String>,
-    suggestions: Vec<String>,
     only_if: Option<String>,
     /// Whether the stored value differs from the default.
     is_set: bool,
@@ -161,12 +162,6 @@ impl<'a> Editor<'a> {
     pub(crate) fn choices(self, path: &str, choices: impl IntoIterator<Item = (String, String)>) -> Self {
         let choices = Vec::from_iter(choices);
         self.adjust(&[path], |extras| extras.choices.clone_from(&choices))
-    }
-
-    /// Suggests values. The visitor can type any other.
-    pub(crate) fn suggest(self, path: &str, values: impl IntoIterator<Item = String>) -> Self {
-        let values = Vec::from_iter(values);
-        self.adjust(&[path], |extras| extras.suggestions = Some(values.clone()))
     }
 
     /// Fills the field in while the document lacks it.
@@ -262,10 +257,44 @@ impl<'a> Editor<'a> {
         patch
     }
 
-    /// Makes the write if the document still has the revision that the form showed.
+    /// Whether the document is a source of an organization. Such a source maps the roles in that organization.
+    fn is_of_organization(&self, document: &Value) -> bool {
+        document[ORGANIZATION].is_string()
+            || !self.posted.text(ORGANIZATION).is_empty()
+            || self.extras.get(ORGANIZATION).is_some_and(|extras| extras.preset.is_some())
+    }
+
+    /// Refuses a group or role that the visitor has added and that is unknown. Returns the groups to create.
+    pub(crate) fn check_names(&self) -> ApiFuture<'a, Vec<String>> {
+        let (visit, mut added) = (self.visit, Vec::<(String, String)>::new());
+        let fields = if self.is_of_organization(&Value::Null) { Vec::new() } else { self.own_fields() };
+        for field in fields {
+            let Some((was, typed)) = self.sent(field) else { continue };
+            for &name in field.list_roles(&typed).difference(&field.list_roles(&was)) {
+                added.push((format!("{}{}", self.above, field.path), name.to_owned()));
+            }
+        }
+        Box::pin(async move {
+            let names: Vec<(&str, &str)> =
+                added.iter().map(|(path, name)| (path.as_str(), name.as_str())).collect();
+            visit.check_names(NameKind::GroupOrRole, &names).await
+        })
+    }
+
+    /// Makes the write if the document still has the revision that the form showed, and then the groups that it has chosen.
     pub(crate) fn save<O>(&self, call: ApiCall<O>) -> ApiFuture<'a> {
-        self.visit
-            .call(call.untyped, WriteCondition::Revision(self.posted.text("revision").parse().unwrap_or(0)))
+        self.save_untyped(call.untyped)
+    }
+
+    fn save_untyped(&self, call: UntypedCall) -> ApiFuture<'a> {
+        let (visit, checked) = (self.visit, self.check_names());
+        let revision = self.posted.text("revision").parse().unwrap_or(0);
+        Box::pin(async move {
+            let groups = checked.await?;
+            let reply = visit.call(call, WriteCondition::Revision(revision)).await?;
+            visit.create_groups(&groups).await?;
+            Ok(reply)
+        })
     }
 
     /// Saves a patch of the page's tenant.
@@ -338,18 +367,16 @@ impl<'a> Editor<'a> {
         for error in errors {
             is_invalid |= error.assign(language, &self.above, field, &shown);
         }
-        let suggestions = extras.suggestions.clone().unwrap_or_else(|| suggestions_for(field, entry));
         let viewer = FieldViewer {
             visit: self.visit,
             choices: &extras.choices,
-            has_suggestions: !suggestions.is_empty(),
+            picks_roles: !self.is_of_organization(document),
         };
         let view = |shown: &Value| viewer.view(field, &field.path, ControlValues { shown, stored, default });
         EditedField {
             control: view(&shown),
             was: was.to_string(),
             theirs: sent.filter(|(before, _)| *before != was).map(|_| view(&was).summary(language)),
-            suggestions,
             only_if: extras.only_if.clone().filter(|_| !is_invalid),
             is_set: was != as_shown(field, &Value::Null, default),
             is_changed: change.is_some(),

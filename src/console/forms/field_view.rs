@@ -9,6 +9,7 @@ use serde_json::Value;
 
 use super::fields::{FormControl, FormField, UNITS, texts_in};
 use super::form_values::as_shown;
+use crate::frame::finder::NameKind;
 use crate::frame::visit::VisitParts;
 
 /// Long, so that no form is saved without a secret that it shows as kept. The end of the session limits it too.
@@ -33,7 +34,8 @@ pub(super) struct FieldView {
     options: Vec<FieldOption>,
     /// The rows of a map, or the cells of a row.
     parts: Vec<FieldView>,
-    has_suggestions: bool,
+    /// What its picker finds, if it has one.
+    pick: Option<NameKind>,
     is_stored: bool,
     /// A secret that was typed before a refusal, encrypted.
     kept: Option<String>,
@@ -59,7 +61,8 @@ pub(super) struct ControlValues<'a> {
 pub(super) struct FieldViewer<'a> {
     pub(crate) visit: &'a VisitParts,
     pub(crate) choices: &'a [(String, String)],
-    pub(super) has_suggestions: bool,
+    /// Whether the roles in the document are those of the tenant.
+    pub(super) picks_roles: bool,
 }
 
 impl FieldViewer<'_> {
@@ -69,7 +72,7 @@ impl FieldViewer<'_> {
             name: name.to_owned(),
             label: field.text(language, ""),
             help: field.text(language, ".help"),
-            has_suggestions: self.has_suggestions,
+            pick: field.picked_kind().filter(|kind| self.picks_roles || *kind != NameKind::GroupOrRole),
             ..FieldView::default()
         };
         match &field.control {
@@ -114,7 +117,7 @@ impl FieldViewer<'_> {
             FormControl::Color => "color",
             FormControl::Number { .. } => "number",
             FormControl::List if !options.is_empty() => "boxes",
-            FormControl::List if self.has_suggestions => "items",
+            FormControl::List if bare.pick.is_some() => "picks",
             FormControl::List => "lines",
             _ if !options.is_empty() => "select",
             _ => "text",
@@ -180,6 +183,7 @@ impl FieldViewer<'_> {
                 kind: "text",
                 label: key.text(self.visit.requester.language, ""),
                 value: entry.to_owned(),
+                pick: key.picked_kind(),
                 ..FieldView::default()
             };
             let of_entry = ControlValues { shown, stored: &values.stored[entry], default };

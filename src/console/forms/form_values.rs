@@ -36,7 +36,7 @@ impl PostedForm {
         let text = self.text(name);
         match &field.control {
             FormControl::Switch => json!(text == "true"),
-            FormControl::List => self.read_list(name, was),
+            FormControl::List => self.read_list(name, was, field.picked_kind().is_some()),
             FormControl::PublicKeys => self.read_keys(name),
             FormControl::Map { value, .. } => self.read_rows(value, name, was),
             FormControl::Object(fields) => {
@@ -63,9 +63,15 @@ impl PostedForm {
         text.parse::<TypedTime>().map_or_else(|_| json!(text), |typed| json!(self.1.expiry(typed)))
     }
 
-    fn read_list(&self, name: &str, was: &Value) -> Value {
-        let lines = self.all(name).iter().flat_map(|text| text.lines());
-        let mut items: Vec<_> = lines.map(str::trim).filter(|line| !line.is_empty()).collect();
+    fn read_list(&self, name: &str, was: &Value, is_picked: bool) -> Value {
+        let mut items: Vec<&str> = Vec::new();
+        for line in self.all(name).iter().flat_map(|text| text.lines()) {
+            // Commas separate what is typed into a picker, but a stored item can have one.
+            let splits = is_picked && texts_in(was).all(|stored| stored != line);
+            items.extend(
+                line.split(|c: char| splits && c == ',').map(str::trim).filter(|item| !item.is_empty()),
+            );
+        }
         // Check boxes have no order, but the stored order may have a meaning.
         if self.all(name).len() > 1 {
             let places: BTreeMap<&str, usize> = texts_in(was).zip(0..).collect();
@@ -200,7 +206,7 @@ mod tests {
         fn a_list_is_read_as_it_was_shown(list in prop::collection::vec("[!-~]{1,12}", 0..5), end in "\r?\n{1,2} ?") {
             let mut form = PostedForm::new(LocalCalendar::default());
             form.add("list", &list.join(&end));
-            prop_assert_eq!(form.read_list("list", &Value::Null), json!(list));
+            prop_assert_eq!(form.read_list("list", &Value::Null, false), json!(list));
         }
     }
 }

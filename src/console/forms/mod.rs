@@ -10,6 +10,6 @@ pub(crate) mod form;
 mod form_errors;
 pub(crate) mod form_values;
 pub(crate) mod new_names;
+mod picked_fields;
 pub(crate) mod picker;
 pub(crate) mod steps;
-mod suggestions;

@@ -27,14 +27,19 @@ pub(crate) async fn list_options(visit: Visit) -> Shown {
     if creates && !visit.rights().may(AdminTask::Manage) {
         found.items.retain(|item| !item.value.starts_with("sys:"));
     }
+    let is_free_text =
+        matches!(kind, NameKind::ApiUrl | NameKind::Claim | NameKind::ClaimSource | NameKind::SamlKey);
+    // Enter must not make a similar email address of a whole one, or an administrator's role of a word.
+    let is_safe_guess = !(typed.is_empty() || is_free_text || typed.contains('@'))
+        && found.items.first().is_some_and(|first| !first.value.starts_with("sys:"));
+    let choices = if is_unknown && creates { visit.list_choices(kind, typed) } else { Vec::new() };
     let values = json!({
         "typed": typed,
         "found": found,
-        // Enter must not replace a whole email address or URL with a similar one.
-        "takes_first": is_exact || !(typed.is_empty() || typed.contains(['@', '/'])),
+        "takes_first": is_exact || is_safe_guess,
         "near": near,
-        "choices": if is_unknown && creates { visit.list_choices(kind, typed) } else { Vec::new() },
-        "is_free_text": matches!(kind, NameKind::ApiUrl | NameKind::Claim | NameKind::ClaimSource | NameKind::SamlKey),
+        "choices": choices,
+        "is_free_text": is_free_text,
     });
     visit.show("picker_options", values)
 }

@@ -205,12 +205,17 @@ impl VisitParts {
         for client in entry.clients.values() {
             names.extend(client.access.iter().flat_map(|access| &access.allow));
         }
-        for provider in settings.social_providers.values() {
+        // The roles that an organization's source maps are not the tenant's.
+        for provider in settings.social_providers.values().filter(|source| source.organization.is_none()) {
             names.extend(provider.group_roles.values());
             names.extend(provider.saml.iter().flat_map(|saml| saml.group_roles.values()));
         }
-        names.extend(settings.directories.values().flat_map(|source| source.group_roles.values()));
-        names.extend(settings.scim_sources.values().flat_map(|source| source.group_roles.values()));
+        for directory in settings.directories.values().filter(|source| source.organization.is_none()) {
+            names.extend(directory.group_roles.values());
+        }
+        for source in settings.scim_sources.values().filter(|source| source.organization.is_none()) {
+            names.extend(source.group_roles.values());
+        }
         let is_admin_tenant = self.app().settings.admin.tenants.contains(&entry.tenant.slug);
         let reserved: &[&str] = if is_admin_tenant { &[Role::ADMIN] } else { TENANT_ROLES };
         names.into_iter().map(String::as_str).chain(reserved.iter().copied()).map(str::to_owned).collect()

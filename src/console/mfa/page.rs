@@ -1,12 +1,10 @@
 //! Lists all that demands MFA in a tenant, and edits what the tenant itself demands.
 
-use hellojohn_api::operations::organizations::{ListOrganizations, OrganizationBody};
-use hellojohn_api::page::MAX_LIMIT;
+use hellojohn_api::operations::organizations::OrganizationBody;
 use hellojohn_control::{Slug, TenantEntry};
 use hellojohn_domain::control_plane::config_warnings::{ConfigWarning, find_warnings};
 use hellojohn_http::pages::table::ListLayout;
-use hellojohn_service::AdminTask;
-use serde_json::{Value, json};
+use serde_json::json;
 
 use super::sentences::RuleLine;
 use crate::Shown;
@@ -14,7 +12,6 @@ use crate::applications::pages::shown_tenant;
 use crate::frame::api::{ApiProblem, segment};
 use crate::frame::visit::{Visit, go_to, with_query};
 use crate::tenants::setting_places::editor_for;
-use crate::users::offered_names::OfferedNames;
 
 /// Most rules of organizations in the table. The parameter `after` leads to the following ones.
 const MAX_ORGANIZATIONS: usize = 1000;
@@ -59,7 +56,6 @@ pub(crate) async fn edit(visit: Visit) -> Shown {
     if table.wants_csv() && !visit.is_post() && !is_incomplete {
         return Ok(table.csv("mfa-rules"));
     }
-    let organizations = Box::pin(read_offered_organizations(&visit, &entry)).await;
 
     let (tenant, settings) = (shown_tenant(&entry), &entry.tenant.settings);
     let mut warnings = find_warnings(&tenant, None);
@@ -70,10 +66,9 @@ pub(crate) async fn edit(visit: Visit) -> Shown {
         "has_rules": !lines.is_empty(),
         "is_incomplete": is_incomplete,
         "next_after": next,
-        "known": OfferedNames::of(&visit, &entry),
         "has_applications": !entry.clients.is_empty(),
-        "apis": settings.apis.keys().map(|name| (name, name)).collect::<Vec<_>>(),
-        "organizations": organizations,
+        "has_apis": !settings.apis.is_empty(),
+        "has_organizations": settings.organizations.is_some(),
         "users": stats.map(|stats| json!({"total": stats.users.total, "with_mfa": stats.users.with_mfa})),
         "has_sms": settings.sms.is_some(),
         "warnings": warnings,
@@ -107,13 +102,4 @@ async fn read_ruled_organizations(
     Ok(organizations
         .list_with_login_rule(&by, &entry.tenant.slug, after.as_ref(), MAX_ORGANIZATIONS + 1)
         .await?)
-}
-
-/// The organizations that the form for a new rule suggests. The visitor can type the slug of any other.
-async fn read_offered_organizations(visit: &Visit, entry: &TenantEntry) -> Value {
-    if entry.tenant.settings.organizations.is_none() || !visit.rights().may(AdminTask::Manage) {
-        return Value::Null;
-    }
-    let call = ListOrganizations::call().tenant(&visit.slug).limit(MAX_LIMIT);
-    visit.read(call).await.map_or(Value::Null, |page| json!(page.items))
 }

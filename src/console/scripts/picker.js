@@ -98,8 +98,7 @@ function enhancePicker(picker) {
     const text = input.value.trim().toLowerCase();
     const options = [...list.querySelectorAll("[data-value]:not([data-new])")];
     const [named, other] = options.filter((option) => option.firstElementChild?.textContent?.toLowerCase() === text);
-    const isValue = options.some((option) => option.getAttribute("data-value") === input.value.trim());
-    if (named && !other && !isValue) input.value = named.getAttribute("data-value") ?? "";
+    if (!other && named?.hasAttribute("data-automatic")) input.value = named.getAttribute("data-value") ?? "";
   });
   const box = listBox(input, list, { load, choose, shown: () => placeList(list, input) });
 

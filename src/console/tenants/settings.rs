@@ -30,8 +30,6 @@ struct SettingsPage {
 
 fn editor_of(visit: &Visit) -> Editor<'_> {
     editor_for(visit, "")
-        // These roles are not the tenant's groups.
-        .suggest("settings.organizations.roles", Vec::new())
         .only_if(&["settings.sms.body"], "settings.sms.kind", &["http"])
         .only_if(&["settings.sms.keySid"], "settings.sms.kind", &["twilio"])
         .only_if(

@@ -11,10 +11,9 @@ use hellojohn_control::documents::{Group, Tenant};
 use hellojohn_control::{TenantEntry, field};
 use hellojohn_domain::accounts::email::Email;
 use hellojohn_domain::control_plane::config_warnings::find_warnings;
-use hellojohn_domain::roles::role::Role;
 use hellojohn_domain::values::recipients::parse_recipients;
 use hellojohn_http::pages::table::ListLayout;
-use hellojohn_service::{AdminTask, Error, WriteCondition};
+use hellojohn_service::{AdminTask, Error};
 use serde_json::{Value, json};
 
 use super::actions::{BULK, needs_recent_login};
@@ -203,28 +202,6 @@ pub(crate) async fn find_user(visit: &Visit, address: &str) -> Result<Option<Use
         ..UserFilter::default()
     };
     Ok(visit.read(SearchUsers::call().tenant(&visit.slug).query(&filter)).await?.items.pop())
-}
-
-/// Creates a group for each name that is not in use. A role stays a role, because a client can hide groups from its claims.
-pub(crate) async fn create_new_groups(
-    visit: &Visit,
-    entry: &TenantEntry,
-    names: &BTreeSet<&str>,
-) -> Result<(), ApiProblem> {
-    let groups = &entry.tenant.settings.groups;
-    for &name in names {
-        let is_known = groups.contains_key(name)
-            || groups.values().flat_map(|group| &group.roles).any(|role| role.as_str() == name);
-        if is_known || !Role::parse(name).is_ok_and(|role| !role.is_system()) {
-            continue;
-        }
-        let holders = UserFilter { role: Some(name.to_owned()), ..UserFilter::default() };
-        if visit.read(SearchUsers::call().tenant(&visit.slug).query(&holders)).await?.items.is_empty() {
-            let call = PutGroup::call(&visit.slug, name).patch(json!({}));
-            visit.call(call.untyped, WriteCondition::Absent).await?;
-        }
-    }
-    Ok(())
 }
 
 /// The clients whose `access` names the group or a role that it includes.

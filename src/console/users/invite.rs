@@ -15,9 +15,9 @@ use serde::Serialize;
 use serde_json::{Value, json};
 
 use super::groups::{change_members, find_user};
-use super::offered_names::OfferedNames;
 use crate::Shown;
 use crate::frame::api::ApiProblem;
+use crate::frame::finder::NameKind;
 use crate::frame::visit::{Visit, VisitParts, go_to};
 
 /// Most users in one form. Each needs calls of its own.
@@ -32,7 +32,6 @@ struct InvitationView<'a> {
     client_id: &'a str,
     delivery: &'a str,
     has_mail_server: bool,
-    known: OfferedNames,
     /// The user's label, and what happened.
     results: Vec<(String, InvitationResult)>,
 }
@@ -54,7 +53,7 @@ pub(crate) async fn invite(visit: Visit) -> Shown {
         return show(&visit, visit.value("emails"), Vec::new(), None).await;
     }
     let recipients = parse_recipients(visit.value("emails"));
-    if let Err(problem) = check_form(&visit, &recipients).await {
+    if let Err(problem) = Box::pin(check_form(&visit, &recipients)).await {
         return show(&visit, visit.value("emails"), Vec::new(), Some(&problem)).await;
     }
     let mut results = Vec::new();
@@ -83,8 +82,14 @@ async fn check_form(visit: &Visit, recipients: &[PastedRecipient]) -> Result<(),
             .map_err(|why| Error::invalid_field("emails", "invalid_email", format!("{email}: {why}")))?;
     }
     // This waits for a group or an application that the visitor has just made.
-    visit.tenant_entry().await?;
-    visit.check_write(&Value::Null).await
+    let (entry, client_id) = (visit.tenant_entry().await?, visit.value("client_id"));
+    if !client_id.is_empty() && !entry.clients.contains_key(client_id) {
+        let why = format!("no application has the client ID {client_id}; choose one from the list");
+        return Err(Error::invalid_field("client_id", "unknown_client", why).into());
+    }
+    let groups = visit.check_names_in(NameKind::Group, "chosen").await?;
+    visit.check_write(&Value::Null).await?;
+    Box::pin(visit.create_groups(&groups)).await
 }
 
 /// Only a new account gets the pasted name.
@@ -110,10 +115,6 @@ async fn check_groups_of_newcomer(visit: &Visit) -> Result<(), ApiProblem> {
     let entry = visit.tenant_entry().await?;
     let groups: Vec<Role> = visit.parse_field("groups", &json!(visit.role_names("chosen")))?;
     let chosen: BTreeSet<&str> = groups.iter().map(Role::as_str).collect();
-    if let Some(name) = chosen.iter().find(|name| !entry.tenant.settings.groups.contains_key(**name)) {
-        let why = format!("{name} is no group of the tenant");
-        return Err(Error::invalid_field("groups", "unknown_group", why).into());
-    }
     if visit.value("delivery") != "none" && unmet_access(&entry, visit.value("client_id"), &chosen).is_some()
     {
         let why = "the application allows none of the chosen groups";
@@ -204,7 +205,6 @@ async fn show(
         client_id: visit.value("client_id"),
         delivery: visit.value("delivery"),
         has_mail_server: visit.has_mail_server(&entry),
-        known: OfferedNames::of(visit, &entry),
         results,
     };
     visit.show_again("invite", page, problem)

@@ -8,7 +8,6 @@ pub(crate) mod groups;
 pub(crate) mod import;
 pub(crate) mod invite;
 pub(crate) mod list;
-pub(crate) mod offered_names;
 pub(crate) mod receipt;
 pub(crate) mod role_expiry;
 pub(crate) mod table;

@@ -32,14 +32,15 @@ use serde_json::{Map, Value, json};
 
 use super::groups::find_user;
 use super::list::UserLine;
-use super::offered_names::OfferedNames;
 use super::user_mails::{MailList, read_mails};
 use crate::Shown;
 use crate::applications::access_lists::read_first_applications;
 use crate::audit::events::{read_events, tell_events};
 use crate::audit::names::name_client;
 use crate::forms::day_picker::read_expiry;
+use crate::forms::new_names::AS_GROUP;
 use crate::frame::api::{ApiProblem, ApiReply, segment};
+use crate::frame::finder::NameKind;
 use crate::frame::visit::{Visit, VisitParts, go_to};
 
 /// Rows on a page of the events or the sessions.
@@ -64,6 +65,8 @@ struct UserView<'a> {
     /// `None` in a tenant without terms.
     terms: Option<UserTerms>,
     roles: Vec<Role>,
+    /// Those of them that are groups.
+    groups: Vec<Role>,
     roles_expire_at: BTreeMap<String, Timestamp>,
     /// The role and the expiries of a refused form.
     typed: BTreeMap<&'static str, &'a str>,
@@ -76,8 +79,7 @@ struct UserView<'a> {
     access: Option<UserAccess>,
     allowed: Vec<String>,
     applications: Option<ListTable>,
-    known: OfferedNames,
-    is_admin_tenant: bool,
+    has_applications: bool,
     /// Whether the tenant has logins with a password.
     has_passwords: bool,
     /// Such a user gets no recovery link.
@@ -91,7 +93,7 @@ pub(crate) async fn show(visit: Visit) -> Shown {
     let posted = visit.posted().iter().map(|(name, value)| (name.as_str(), value.as_str()));
     let custom = read_attribute_patch(&entry.tenant, posted);
     if visit.is_post() {
-        match change(&visit, &entry, &custom).await {
+        match Box::pin(change(&visit, &entry, &custom)).await {
             Ok(_) => {
                 return go_to(
                     &visit.tenant_page(&format!("/people/{id}?tab={}&done=saved", choose_tab(&visit))),
@@ -125,7 +127,9 @@ fn refuse_role_labels(visit: &Visit, entry: &TenantEntry) -> Result<(), Error> {
     let typed = visit.role_names("add");
     for role in ["admin", "tenant-admin", "tenant-users", "tenant-support", "tenant-auditor"] {
         let label = text(visit.requester.language, &format!("console_sys_role_{}", role.replace('-', "_")));
-        if typed.contains(label) && !entry.tenant.settings.groups.contains_key(label) {
+        let is_group = entry.tenant.settings.groups.contains_key(label)
+            || visit.new_names().get(label) == Some(&AS_GROUP);
+        if typed.contains(label) && !is_group {
             visit.rights().check_task(AdminTask::ManageUsers)?;
             let why = format!(
                 "{label} gives no rights in the console; enter sys:{role} for those, or first create a group of this name"
@@ -152,6 +156,8 @@ async fn change(
             keep_expiry: visit.value("until").is_empty(),
             by_email: false,
         };
+        let groups = visit.check_names_in(NameKind::GroupOrRole, "add").await?;
+        Box::pin(visit.create_groups(&groups)).await?;
         return visit.send(ChangeUserRoles::call(id).tenant(&visit.slug).body(&change)).await;
     }
     let [email, given_name, family_name] = ["email", "given_name", "family_name"].map(|name| {
@@ -212,6 +218,7 @@ async fn read_page<'a>(
     } else {
         Vec::new()
     };
+    let is_group = |role: &&Role| entry.tenant.settings.groups.contains_key(role.as_str());
     let offer = |_: &str| AttributeOffer::ToAdministrator;
     let attributes =
         AttributeForm::new(&entry.tenant, offer, &user.account.custom, refused, visit.requester.language);
@@ -230,6 +237,7 @@ async fn read_page<'a>(
         links: links.items,
         mails,
         terms,
+        groups: roles.roles.iter().filter(is_group).cloned().collect(),
         roles: roles.roles,
         roles_expire_at: roles.expires_at,
         typed: ["add", "until", "expires_at"]
@@ -243,9 +251,8 @@ async fn read_page<'a>(
         access,
         allowed,
         applications,
-        known: OfferedNames::of(visit, entry),
+        has_applications: !entry.clients.is_empty(),
         has_passwords: entry.tenant.settings.allows_password_login(),
-        is_admin_tenant: visit.app().settings.admin.tenants.contains(&entry.tenant.slug),
     })
 }
 

@@ -119,7 +119,6 @@ async fn the_users_role_gets_the_pages_of_users_and_organizations() {
     assert_eq!(links, [true, true, false]);
     let page = browser.visit(&person).await;
     page.says(200, "Delete the account");
-    assert!(!page.text().contains("<option value=\"sys:tenant-admin\""));
     for path in ["/tenants/acme/import", "/tenants/acme/invite"] {
         assert_eq!(browser.visit(path).await.answer.status, 200, "{path}");
     }

@@ -24,7 +24,7 @@ async fn the_console_asks_before_users_lose_access_or_administrators_are_locked_
 
     let form = root.visit(ACCESS).await;
     let long = "x".repeat(20_000);
-    let fields = [("who", "only"), ("chosen", "staff"), ("padding", long.as_str())];
+    let fields = [("who", "only"), ("chosen", "staff"), ("new.staff", "role"), ("padding", long.as_str())];
     let question = root.send_unconfirmed(ACCESS, &form, &fields).await;
     question.says(200, "<strong>web</strong>: 2 users lose access");
     assert!(stored().await["access"].is_null() && !question.text().contains(LAST));

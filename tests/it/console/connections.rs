@@ -224,8 +224,13 @@ async fn an_application_keeps_its_instructions_and_gets_a_test_user() {
     let world = World::with_console().await;
     let (mut root, _) = world.in_console("local", ROOT).await;
     root.visit("/tenants/acme/connect/grafana").await.says(200, "Anybody can register");
-    let fields =
-        [("client_id", "charts"), ("url", "https://charts.example"), ("who", "only"), ("chosen", "ops")];
+    let fields = [
+        ("client_id", "charts"),
+        ("url", "https://charts.example"),
+        ("who", "only"),
+        ("chosen", "ops"),
+        ("new.ops", "role"),
+    ];
     let secret = secret_on(&root.fill_in("/tenants/acme/connect/grafana", &fields).await);
     let setup = root.visit(&format!("{APPLICATION}/setup")).await;
     setup.says(200, "YOUR-SECRET");

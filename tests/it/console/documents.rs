@@ -177,6 +177,7 @@ async fn find_page_of_application(browser: &mut PageBrowser<'_>, path: &str) -> 
 /// Types a text into a field, or into the first row of a map. A duration is in its stored unit.
 fn typed(form: &VisitedPage, path: &str, text: &str) -> Vec<(String, String)> {
     let mut fields = vec![(format!("unit.{path}"), String::new()), ("new_issuer".to_owned(), "1".to_owned())];
+    fields.extend(["1", text].map(|role| (format!("new.{role}"), "role".to_owned())));
     let mut name = path.to_owned();
     while form.text().contains(&format!(" name=\"{name}.0.key\"")) {
         fields.push((format!("{name}.0.key"), "1".to_owned()));
@@ -304,7 +305,7 @@ async fn settings_that_are_probably_not_meant_get_a_warning() {
     let (mut root, _) = world.in_console("local", ROOT).await;
     root.visit(WEB).await.says(200, "Anybody can register");
     root.fill_in("/tenants/acme/logins", &[("settings.selfRegistration", "false")]).await;
-    let everybody = [("settings.logins.twoFactorRoles", "*")];
+    let everybody = [("settings.logins.twoFactorRoles", "*"), ("new.*", "role")];
     root.fill_in("/tenants/acme/mfa", &everybody).await.says(200, "“*” matches no user");
     let page = root.fill_in(&format!("{WEB}/login"), &[("providers", "gogle")]).await;
     page.says(200, "“gogle” is no login method");
@@ -409,7 +410,9 @@ async fn scopes_people_and_events_are_managed_in_the_readers_language() {
         .says(200, "There is no mail server");
     let ann = root.visit("/tenants/acme/people?q=ann").await.after("name=\"row.");
     let person = format!("/tenants/acme/people/{ann}");
-    root.fill_in(&person, &[("add", "Domain Admins")]).await.says(200, "<strong>Domain Admins");
+    root.fill_in(&person, &[("add", "Domain Admins"), ("new.Domain Admins", "role")])
+        .await
+        .says(200, "<strong>Domain Admins");
     let names = [("email", "Ann@example.com"), ("given_name", ""), ("family_name", "<i>Lee")];
     let named = root.fill_in(&person, &names).await;
     named.says(200, ">&lt;i&gt;Lee");

@@ -52,7 +52,7 @@ async fn a_kept_form_still_gets_its_question_and_expires() {
     world.register("acme", "ann@example.com").await;
     let (mut root, _) = world.in_console("local", ROOT).await;
     world.clock.advance(OLD);
-    let login = root.fill_in(ACCESS, &[("who", "only"), ("chosen", "staff")]).await;
+    let login = root.fill_in(ACCESS, &[("who", "only"), ("chosen", "staff"), ("new.staff", "role")]).await;
     let kept = root.log_in_at(&login, ROOT).await;
     let question = root.send_unconfirmed(ACCESS, &kept, &[]).await;
     question.says(200, "1 user loses access");

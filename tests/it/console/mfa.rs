@@ -13,6 +13,7 @@ const MFA: &str = "/tenants/acme/mfa";
 async fn one_page_says_and_edits_all_seven_places_that_demand_mfa() {
     let world = World::with_console().await;
     let api = json!({"resource": "https://wiki.example", "everybody": true});
+    world.set(json!({"groups": {"staff": {}, "finance": {}}})).await;
     world.set(json!({"organizations": {}, "passkeys": {}, "apis": {"wiki": api}})).await;
     for name in ["globex", "initech"] {
         world.add_organization_named(name).await;

@@ -22,7 +22,7 @@ async fn an_api_is_added_with_its_scopes_changed_and_deleted() {
         .await
         .says(409, "the API wiki lists the scope");
     root.visit(LIST).await.says(200, "Nobody");
-    root.fill_in("/tenants/acme/apis/wiki", &[("allow", "editors")])
+    root.fill_in("/tenants/acme/apis/wiki", &[("allow", "editors"), ("new.editors", "role")])
         .await
         .says(200, "Your changes are saved");
     root.visit(LIST).await.says(200, ">editors<");

@@ -33,7 +33,7 @@ async fn the_console_gives_access_with_an_expiry() {
     for kept in [r#"name="add" value="editor""#, r#"name="until" value="soon""#] {
         refused.says(422, kept);
     }
-    root.fill_in(&ann, &[("add", "editor"), ("until", "2027-02-01 17:00")])
+    root.fill_in(&ann, &[("add", "editor"), ("new.editor", "role"), ("until", "2027-02-01 17:00")])
         .await
         .says(200, "2027-02-01 17:00:00 UTC");
     let account = [("email", "ann@example.com"), ("expires_at", "2027-03-31")];
@@ -64,7 +64,9 @@ async fn a_group_is_made_filled_and_deleted() {
     world.register("acme", "bob+x@example.com").await;
     assert_eq!(root.fill_in(GROUPS, &[("name", NAME)]).await.url.path(), GROUP);
     root.fill_in(GROUPS, &[("name", NAME)]).await.says(412, "already in use");
-    root.fill_in(&format!("{GROUP}?tab=settings"), &[("roles", "viewer")]).await.says(200, SAVED);
+    root.fill_in(&format!("{GROUP}?tab=settings"), &[("roles", "viewer"), ("new.viewer", "role")])
+        .await
+        .says(200, SAVED);
 
     // The beginning of an address finds nobody, and then nobody is added.
     root.fill_in(GROUP, &[("emails", "bob+x@example.com ann@example.co")])
@@ -145,7 +147,13 @@ async fn only_an_explicit_choice_opens_an_application_to_everybody() {
     root.fill_in(GROUPS, &[("name", "dev")]).await.says(200, "It was created");
     let fields = [("client_id", "git"), ("url", "https://git.example")];
     root.fill_in(CONNECT, &fields).await.says(422, "choose either everybody");
-    let groups = [("who", "everybody"), ("chosen", "dev"), ("chosen", "ops, qa")];
+    let groups = [
+        ("who", "everybody"),
+        ("chosen", "dev"),
+        ("chosen", "ops, qa"),
+        ("new.ops", "role"),
+        ("new.qa", "role"),
+    ];
     root.fill_in(CONNECT, &[&fields[..], &groups[..]].concat()).await.says(200, "dev, ops, qa");
     assert_eq!(stored().await["client_uri"], "https://git.example");
     assert_eq!(stored().await["initiate_login_uri"], "https://git.example/user/oauth2/hellojohn");
@@ -186,7 +194,7 @@ async fn the_console_unfolds_a_login_rule_that_is_set() {
 }
 
 #[tokio::test]
-async fn connect_creates_a_typed_group_and_an_invitation_selects_it() {
+async fn connect_creates_a_chosen_group_and_an_invitation_selects_it() {
     const INVITE: &str = "/tenants/acme/invite";
     let world = World::with_console().await;
     let (mut root, _) = world.in_console("local", ROOT).await;
@@ -197,7 +205,8 @@ async fn connect_creates_a_typed_group_and_an_invitation_selects_it() {
         ("url", "https://git.example"),
         ("who", "only"),
         ("chosen", "admins, dev"),
-        ("create_groups", "1"),
+        ("new.admins", "group"),
+        ("new.dev", "group"),
     ];
     root.fill_in("/tenants/acme/connect/gitea", &fields).await.says(200, "admins, dev");
     let form = root.visit(&format!("{INVITE}?client_id=git")).await;
@@ -209,15 +218,13 @@ async fn connect_creates_a_typed_group_and_an_invitation_selects_it() {
     refused.says(200, "The application would refuse this user");
     refused.says(200, r#"value="dev" checked"#);
     let mistyped = [&fields[..], &[("chosen", "dev, deb")]].concat();
-    root.fill_in(INVITE, &mistyped).await.says(200, "deb is no group of the tenant");
+    root.fill_in(INVITE, &mistyped).await.says(422, "deb is no group of the tenant; did you mean dev?");
     assert_eq!(world.count("SELECT count(*) FROM users WHERE email = 'bob@example.com'").await, 0);
     let fields = [&fields[..], &[("chosen", "dev")]].concat();
     root.send_to(INVITE, &refused, &fields).await.says(200, "reset?token=");
 
     world.set(json!({"groups": {"admins": {}}})).await;
     let form = root.visit(&format!("{INVITE}?client_id=git")).await;
-    for unselected in [r#"value="admins">admins"#, r#"value="dev">dev"#] {
-        form.says(200, unselected);
-    }
+    assert!(!form.text().contains(r#"type="checkbox" name="chosen""#));
     world.end().await;
 }

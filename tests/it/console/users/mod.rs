@@ -5,6 +5,7 @@ mod groups;
 mod help_desk;
 mod import;
 mod leavers;
+mod pickers;
 mod pictures;
 mod table;
 mod usernames;

@@ -92,7 +92,7 @@ async fn only_the_members_of_a_group_get_into_gitea() {
     walk.judge("Gitea").await;
     walk.fill("Application URL", &url).await;
     walk.toggle("Only these groups or roles").await;
-    walk.toggle("developers").await;
+    walk.pick("Groups and roles", "dev", "developers").await;
     walk.fill("Whom a refused user can ask (optional)", "it@example.com").await;
     walk.click("Connect").await;
     walk.see("Who may use it: developers").await;

@@ -72,7 +72,7 @@ pub(super) async fn limit_to_a_group(walk: &mut ConsoleWalk<'_>) {
     walk.click("Grafana").await;
     walk.click("Access").await;
     walk.toggle("Only these groups or roles").await;
-    walk.toggle("developers").await;
+    walk.pick("Groups and roles", "dev", "developers").await;
     walk.click("Save").await;
     walk.judge("Check who gets in").await;
     walk.click("Make the change").await;

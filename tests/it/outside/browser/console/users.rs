@@ -11,7 +11,7 @@ pub(super) async fn invite(walk: &mut ConsoleWalk<'_>) {
     walk.click("Invite users").await;
     walk.judge("Invite users").await;
     walk.fill("Email addresses", ANN).await;
-    walk.choose("Application that the invitation opens", "G").await;
+    walk.pick("Application that the invitation opens", "gra", "Grafana").await;
     walk.click("Invite").await;
     walk.see("The invitations are on their way").await;
     walk.took_at_most(3);

@@ -13,6 +13,8 @@ use crate::outside::browser::PASSWORD;
 use crate::outside::browser::look::Looks;
 
 pub(super) const ROOT: &str = "root@example.com";
+/// Of a picker, with its choices to create a name.
+const MAX_OPTIONS: usize = 22;
 const FOCUS: &str = include_str!("focus.js");
 
 pub(crate) struct ConsoleWalk<'a> {
@@ -143,11 +145,23 @@ impl<'a> ConsoleWalk<'a> {
         self.browser.press(ENTER).await;
     }
 
-    /// Chooses the next option that begins with this letter.
-    pub(crate) async fn choose(&mut self, label: &str, letter: &str) {
+    /// Types into a picker, and goes down to the option that begins with these words.
+    pub(crate) async fn pick(&mut self, label: &str, text: &str, option: &str) {
+        const DOWN: &str = "\u{E015}";
         self.clicks += 1;
-        self.focus("select", label).await;
-        self.browser.press(letter).await;
+        self.fill(label, text).await;
+        self.watch_for("[role=option][data-value]").await;
+        let script = format!(
+            "return document.querySelector('[role=option][aria-selected]')?.textContent.startsWith({})",
+            json!(option)
+        );
+        for _ in 0..MAX_OPTIONS {
+            if self.browser.run(&script).await == true {
+                return self.browser.press(ENTER).await;
+            }
+            self.browser.press(DOWN).await;
+        }
+        panic!("{label} does not offer {option}: {}", self.browser.text().await);
     }
 
     /// Chooses a file with this content.

@@ -44,7 +44,7 @@ async fn set_up_tenant(walk: &mut ConsoleWalk<'_>, url: &str) -> Value {
     walk.click("Gitea").await;
     walk.fill("Application URL", url).await;
     walk.toggle("Only these groups or roles").await;
-    walk.fill("Other groups or roles", "developers").await;
+    walk.pick("Groups and roles", "developers", "Create group").await;
     walk.click("Connect").await;
     let shown =
         walk.browser.run("return [...document.querySelectorAll('pre')].map(part => part.textContent)").await;
