@@ -3,9 +3,8 @@
 use std::sync::Arc;
 
 use hellojohn_api::operations::audit::AuditListQuery;
-use hellojohn_api::operations::clients::{ClientFilter, ListClients, ShownClient};
+use hellojohn_api::operations::clients::ShownClient;
 use hellojohn_api::operations::tenants::ShownTenant;
-use hellojohn_api::{ApiCall, PageOf};
 use hellojohn_control::documents::{Client, ClientOrganizations, FieldPath};
 use hellojohn_control::{ClientId, TenantEntry, Timestamp, field};
 use hellojohn_domain::applications::client_kind::is_service;
@@ -42,16 +41,6 @@ impl AnsweredClient {
             client_secret: text(field!(ShownClient.client_secret)),
         }
     }
-}
-
-/// The clients that the request's `q` selects.
-pub(crate) async fn find_clients(
-    visit: &Visit,
-    call: ApiCall<ListClients>,
-) -> Result<PageOf<AnsweredClient>, ApiProblem> {
-    let page: PageOf<Value> =
-        visit.send(call.query(&ClientFilter { q: visit.given("q"), search: None })).await?.parse()?;
-    Ok(PageOf { items: page.items.iter().map(AnsweredClient::of).collect(), next_cursor: page.next_cursor })
 }
 
 /// What the list and every tab say about an application.

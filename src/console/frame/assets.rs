@@ -47,6 +47,7 @@ pub(super) const SCRIPT: &str = scripts! {
     "picker",
     "../../http/pages/templates/table",
     "look",
+    "search",
     "submit_once",
 };
 

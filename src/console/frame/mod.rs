@@ -10,6 +10,7 @@ pub(crate) mod login;
 pub mod own_admin_ui;
 mod render;
 pub(crate) mod search;
+mod search_results;
 mod side_bar;
 mod table;
 pub(crate) mod visit;

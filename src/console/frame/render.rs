@@ -136,6 +136,7 @@ const TEMPLATES: &[(&str, &str)] = templates![
     "scope",
     "scopes",
     "search",
+    "search_options",
     "secret",
     "sentence",
     "settings",

@@ -1,90 +1,100 @@
-//! The page of the search field. It finds users, applications and tenants, and explains any other text.
+//! The search field of every page. It finds things by name, and explains any other text.
 //!
-//! The text can be a live token, so the page repeats it only if it is a name that was found.
+//! The text can be a live token or a password, so the field posts it. It reaches a URL or a page only if it has found something.
 
 use axum::http::StatusCode;
-use hellojohn_api::PageOf;
-use hellojohn_api::operations::clients::ListClients;
 use hellojohn_api::operations::explain::Explanation;
-use hellojohn_api::operations::users::{GetUser, SearchUsers, UserFilter};
-use hellojohn_service::{AdminRights, AdminTask};
-use serde::Serialize;
-use uuid::Uuid;
+use hellojohn_api::operations::tenants::MAX_SEARCH;
+use hellojohn_domain::accounts::email::Email;
+use hellojohn_domain::search_text::SearchWords;
+use serde_json::json;
 
 use super::api::ApiProblem;
-use super::visit::Visit;
+use super::search_results::{SearchArea, SearchResults};
+use super::visit::{Visit, go_to};
 use crate::Shown;
-use crate::applications::pages::{AnsweredClient, find_clients};
 use crate::audit::explain::read_explanation;
-use crate::tenants::tenant_list::{TenantRow, find_tenants};
-use crate::users::list::UserLine;
 
-/// Most results of each kind.
-const LISTED: usize = 8;
-/// Every token has more characters.
-const MAX_NAME: usize = 42;
-/// The longest text that the API's lists search for.
-const MAX_EMAIL: usize = 200;
+/// The random part of every token has more characters.
+const MAX_WORD: usize = 42;
 
-#[derive(Default, Serialize)]
-struct SearchPage<'a> {
-    tenant: &'a str,
-    q: Option<&'a str>,
-    users: Option<PageOf<UserLine>>,
-    applications: Option<PageOf<AnsweredClient>>,
-    tenants: Option<PageOf<TenantRow>>,
-    told: Option<Explanation>,
-    has_searched: bool,
+/// The page of results. Its URL is the end of a search for names, so that Back and a reload work.
+pub(crate) async fn show(visit: Visit) -> Shown {
+    let (area, typed) = (SearchArea::of(&visit)?, visit.value("q"));
+    let found = find_by_name(&area, typed).await?;
+    let has_searched = !typed.is_empty() || visit.value("found") == "nothing";
+    let search_text = (!found.sections.is_empty()).then_some(typed);
+    visit.show("search", json!({"found": found, "search_text": search_text, "has_searched": has_searched}))
 }
 
-pub(crate) async fn search(visit: Visit) -> Shown {
-    let (tenant, q) = (visit.value("tenant_id"), visit.value("q"));
-    let mut page =
-        SearchPage { tenant, has_searched: visit.is_post() && !q.is_empty(), ..SearchPage::default() };
-    if !page.has_searched {
-        return visit.show("search", page);
+pub(crate) async fn submit(visit: Visit) -> Shown {
+    let (area, typed) = (SearchArea::of(&visit)?, visit.value("q"));
+    let found = find_by_name(&area, typed).await;
+    if found.as_ref().is_ok_and(|found| !found.sections.is_empty()) {
+        return go_to(&area.page_with("q", typed));
     }
-    let is_email = q.contains('@') && !q.contains(['?', '"']) && q.len() <= MAX_EMAIL;
-    if is_email || q.chars().count() <= MAX_NAME {
-        Box::pin(find_names(&visit, q, &mut page)).await?;
+    // A request id is explained even if a database is down.
+    match Box::pin(explain(&visit, typed)).await? {
+        Some(told) => visit.show("search", json!({"told": told, "has_searched": true})),
+        None => found.and_then(|_| go_to(&area.page_with("found", "nothing"))),
     }
-    if page.users.is_some() || page.applications.is_some() || page.tenants.is_some() {
-        page.q = Some(q);
-    } else if !is_email {
-        page.told = none_at(StatusCode::UNPROCESSABLE_ENTITY, read_explanation(&visit, q).await)?;
-    }
-    visit.show("search", page)
 }
 
-async fn find_names(visit: &Visit, q: &str, page: &mut SearchPage<'_>) -> Result<(), ApiProblem> {
-    page.users = if let Ok(id) = Uuid::parse_str(q) {
-        let found = visit.read(GetUser::call(&id).tenant(page.tenant)).await;
-        none_at(StatusCode::NOT_FOUND, found)?
-            .map(|found| PageOf { items: vec![UserLine::of(visit, found.user)], next_cursor: None })
-    } else {
-        let filter = UserFilter { q: Some(q.to_owned()), ..UserFilter::default() };
-        let found = visit.read(SearchUsers::call().tenant(page.tenant).query(&filter).limit(LISTED)).await?;
-        let items = found.items.into_iter().map(|user| UserLine::of(visit, user)).collect();
-        unless_empty(PageOf { items, next_cursor: found.next_cursor })
+/// The options that the field's script loads while the visitor types.
+pub(crate) async fn list_options(visit: Visit) -> Shown {
+    let area = SearchArea::of(&visit)?;
+    let found = find_by_name(&area, visit.value("q")).await?;
+    visit.show("search_options", json!({"found": found}))
+}
+
+async fn find_by_name(area: &SearchArea<'_>, typed: &str) -> Result<SearchResults, ApiProblem> {
+    if can_be_name(typed) { Box::pin(area.find(typed)).await } else { Ok(SearchResults::default()) }
+}
+
+/// A token, or the beginning of one, is not sought: PostgreSQL can log the values of a statement.
+fn can_be_name(typed: &str) -> bool {
+    let is_token = |word: &str| {
+        word.len() > MAX_WORD || matches!(word.as_bytes(), [b'e', b'y', b'J', ..] | [b'h', b'j', _, b'_', ..])
     };
-    if visit.rights().may(AdminTask::Read) {
-        page.applications =
-            unless_empty(find_clients(visit, ListClients::call(page.tenant).limit(LISTED)).await?);
-    }
-    if *visit.rights() == AdminRights::Installation {
-        page.tenants = unless_empty(find_tenants(visit, LISTED).await?);
-    }
-    Ok(())
+    let mut words = typed.split(|c: char| !c.is_ascii_alphanumeric() && c != '-' && c != '_');
+    // A text without a word would find everything.
+    typed.chars().count() <= MAX_SEARCH
+        && !SearchWords::parse(typed).is_empty()
+        && (Email::parse(typed).is_ok() || !words.any(is_token))
 }
 
-fn unless_empty<T>(page: PageOf<T>) -> Option<PageOf<T>> {
-    (!page.items.is_empty()).then_some(page)
-}
-
-/// Takes a refusal with this status as "nothing found".
-fn none_at<T>(status: StatusCode, answer: Result<T, ApiProblem>) -> Result<Option<T>, ApiProblem> {
-    match answer {
-        Err(problem) if problem.status == status => Ok(None),
+/// `None` if there is nothing to say about the text.
+async fn explain(visit: &Visit, typed: &str) -> Result<Option<Explanation>, ApiProblem> {
+    if Email::parse(typed).is_ok() {
+        return Ok(None);
+    }
+    match read_explanation(visit, typed).await {
+        // Any word could be a request id, so one that no node remembers is no result.
+        Ok(told) if told.kind == "request_id" && told.refusals.is_empty() && told.silent_nodes.is_empty() => {
+            Ok(None)
+        }
+        Err(problem) if problem.status == StatusCode::UNPROCESSABLE_ENTITY => Ok(None),
         answer => answer.map(Some),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn tokens_and_their_beginnings_are_no_names() {
+        let random = "a".repeat(MAX_WORD + 1);
+        let (in_json, email) = (
+            format!(r#"{{"email":"ann@example.com","secret":"{random}"}}"#),
+            format!("{random}@example.com"),
+        );
+        for text in ["hjr_ac", "eyJhbG", "Bearer eyJh", "/cb?code=hjc_a", &random, &in_json, "!?#", ""] {
+            assert!(!can_be_name(text), "{text}");
+        }
+        let (japanese, long) = ("山田".repeat(MAX_WORD), "Globex Logistics ".repeat(5));
+        for text in ["Eyjólfur", "eyal.cohen", "Hjalmar", "@globex.example", &email, &japanese, &long] {
+            assert!(can_be_name(text), "{text}");
+        }
     }
 }

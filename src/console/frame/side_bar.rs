@@ -87,6 +87,16 @@ struct SideLink {
 }
 
 impl SideBar {
+    pub(super) fn tenant(&self) -> Option<&Slug> {
+        self.tenant.as_ref().map(|tenant| &tenant.slug)
+    }
+
+    /// The name and the URL of each page that the visitor may open.
+    pub(super) fn links(&self) -> impl Iterator<Item = (&'static str, &str)> {
+        let of_tenant = self.groups.iter().flat_map(|group| &group.links);
+        of_tenant.chain(&self.installation_links).map(|link| (link.name, link.to.as_str()))
+    }
+
     pub(crate) fn of(visit: &VisitParts) -> Self {
         let (rights, path, mut bar) = (visit.rights(), visit.parts.uri.path(), Self::default());
         let link = |name: &'static str| {

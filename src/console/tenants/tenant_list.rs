@@ -1,8 +1,7 @@
 //! The list of tenants, and the form for a new one.
 
 use axum::http::StatusCode;
-use hellojohn_api::PageOf;
-use hellojohn_api::operations::tenants::{ListTenants, PutTenant, TenantFilter};
+use hellojohn_api::operations::tenants::{ListTenants, PutTenant};
 use hellojohn_control::documents::{Tenant, TenantStatus};
 use hellojohn_control::{Slug, TenantEntry, Timestamp, field};
 use hellojohn_domain::control_plane::recommended_settings::recommended_tenant;
@@ -10,10 +9,9 @@ use hellojohn_domain::values::derived_slug::derive_slug;
 use hellojohn_http::pages::table::ListLayout;
 use hellojohn_service::WriteCondition;
 use serde::Serialize;
-use serde_json::{Value, json};
+use serde_json::json;
 
 use crate::Shown;
-use crate::frame::api::ApiProblem;
 use crate::frame::visit::{Visit, go_to};
 
 const TENANTS: ListLayout = ListLayout {
@@ -26,7 +24,7 @@ const TENANTS: ListLayout = ListLayout {
 
 /// A tenant, with the counts that need no database.
 #[derive(Debug, Serialize)]
-pub(crate) struct TenantRow {
+struct TenantRow {
     slug: Slug,
     name: String,
     status: TenantStatus,
@@ -66,18 +64,6 @@ pub(crate) async fn list(visit: Visit) -> Shown {
     let (view, own) = (visit.app().control_plane.plane().view(), visit.rights().own_tenant());
     let visible = view.tenants().values().filter(|entry| own.is_none_or(|own| *own == entry.tenant.slug));
     visit.show_list("tenants", &TENANTS, visible.map(|entry| json!(TenantRow::of(entry))), json!({}))
-}
-
-/// The tenants that the request's `q` selects.
-pub(crate) async fn find_tenants(visit: &Visit, limit: usize) -> Result<PageOf<TenantRow>, ApiProblem> {
-    let call = ListTenants::call().query(&TenantFilter { q: visit.given("q"), search: None });
-    let page: PageOf<Value> = visit.send(call.limit(limit)).await?.parse()?;
-    let view = visit.app().control_plane.plane().view();
-    let row = |shown: &Value| {
-        let slug = Slug::parse(field!(Tenant.slug).of(shown).as_str()?).ok()?;
-        Some(TenantRow::of(view.tenant(&slug)?))
-    };
-    Ok(PageOf { items: page.items.iter().filter_map(row).collect(), next_cursor: page.next_cursor })
 }
 
 async fn create(visit: &Visit) -> Shown {

@@ -98,6 +98,7 @@ const MAY_GROW: &[(&str, &[&str])] = &[
             "/v1/admin/audit?reason",
             "/v1/admin/organizations?q",
             "/v1/admin/organizations?search",
+            "console /search?q=aged0000001",
             "/v1/admin/organizations?sort",
             "/v1/admin/organizations/{organization}/members?q",
             "/v1/admin/users?origin",

@@ -170,6 +170,7 @@ const MORE_QUERIES: &[(&str, &[&str])] = &[
         "console /tenants/{slug}/organizations/{id}",
         &["format=csv", "tab=invitations", "tab=connections", "tab=keys", "tab=settings"],
     ),
+    ("console /search", &["q=aged0000001"]),
     ("console /audit/download", &["user=USER&format=csv"]),
     ("console /tenants/{slug}/people", &["q=aged", "role=half", "format=csv"]),
     ("console /tenants/{slug}/people/{id}", &["tab=access", "tab=security", "tab=history"]),

@@ -230,6 +230,14 @@ impl Browser {
         self.command(Method::POST, "/actions", json!({"actions": [keyboard]})).await;
     }
 
+    /// Presses a key while another one is held.
+    pub(crate) async fn press_with(&self, held: char, key: char) {
+        let strokes = [("keyDown", held), ("keyDown", key), ("keyUp", key), ("keyUp", held)]
+            .map(|(way, key)| json!({"type": way, "value": key}));
+        let keyboard = json!({"type": "key", "id": "keyboard", "actions": strokes});
+        self.command(Method::POST, "/actions", json!({"actions": [keyboard]})).await;
+    }
+
     /// Goes on by Tab until something has the focus, named by its label or its own text.
     pub(crate) async fn tab_to(&self, name: &str) {
         let script = "const at = document.activeElement;

@@ -3,6 +3,7 @@
 mod applications;
 mod cluster;
 pub(super) mod connections;
+mod search;
 mod tenant;
 mod tour;
 mod users;
@@ -49,6 +50,8 @@ async fn a_new_administrator_does_every_task_in_few_clicks() {
     walk.renew_login().await;
     tour::judge_other_pages(walk).await;
     tour::explain_requests(walk).await;
+    search::find_by_keyboard(walk).await;
+    search::paste_a_token(walk).await;
     tour::use_the_menu_of_a_phone(walk).await;
     assert!(walk.console.served().iter().all(|served| *served > 5), "{:?}", walk.console.served());
     assert_eq!(browser.complaints().await, [""; 0]);
