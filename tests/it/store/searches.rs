@@ -116,6 +116,25 @@ async fn rare_words_are_found_in_an_index_and_common_ones_fill_their_page() {
     }
 }
 
+#[tokio::test]
+async fn a_first_page_that_reads_all_matches_also_counts_them() {
+    let db = with_members().await;
+    let (acme, database) = (Tenant::new(tenant("acme"), now()), db.database());
+    let criteria = vec![UserCriterion::Words(SearchWords::parse("u299"))];
+    let query = UserQuery { criteria, is_quick: true, ..UserQuery::default() };
+    let mut work = database.begin_in(&tenant("acme"), &life()).await.unwrap();
+    let first = Box::pin(work.user_search().page(&acme, &query, None, 2)).await.unwrap().found;
+    let next =
+        Box::pin(work.user_search().page(&acme, &query, Some(&first[1].place), 1)).await.unwrap().found;
+    work.commit().await.unwrap();
+    let found: Vec<_> = first.iter().chain(&next).map(|one| (one.user.email.key(), one.matches)).collect();
+    assert_eq!(
+        found,
+        [("u2990@x.example", Some(11)), ("u2991@x.example", Some(11)), ("u2992@x.example", None)]
+    );
+    assert_eq!([query.total_of(10_000), query.total_of(10_001)], [Some(10_000), None]);
+}
+
 /// Turkish has other rules for the case of I. A server without ICU lacks that collation.
 async fn list_collations(db: &TestDb) -> Vec<String> {
     let statement =

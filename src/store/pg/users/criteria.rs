@@ -211,6 +211,11 @@ impl<'a> SearchFilters<'a> {
         if self.criteria.is_empty() {
             return sqlx::query_as(statement);
         }
+        // It is planned each time, because a small group needs another plan than a large one.
+        sqlx::query_as::<Postgres, Row>(AssertSqlSafe(self.narrow_text(statement))).persistent(false)
+    }
+
+    pub(super) fn narrow_text(self, statement: &str) -> String {
         let mut last = (1..u8::MAX).take_while(|number| statement.contains(&format!("${number}"))).count();
         let (mut indexed, mut conditions) = (vec!["true".to_owned()], vec!["true".to_owned()]);
         let mut table = "users".to_owned();
@@ -232,7 +237,7 @@ impl<'a> SearchFilters<'a> {
         let conditions =
             conditions.join(" AND ").replace('~', fence).replace('@', &format!("'{}'", self.now));
         let walk = statement.strip_prefix("SELECT ").and_then(|rest| rest.strip_suffix("LIMIT $6"));
-        let narrowed = match (self.reach, walk) {
+        match (self.reach, walk) {
             // With `id = ANY`, stale statistics lead to a scan of the tenant.
             (SearchReach::Among(_), _) => format!(
                 "WITH users AS MATERIALIZED (SELECT u.* FROM (SELECT DISTINCT unnest(${}::uuid[])) among (wanted), \
@@ -250,9 +255,7 @@ impl<'a> SearchFilters<'a> {
             _ => format!(
                 "WITH users AS NOT MATERIALIZED (SELECT * FROM {table} u WHERE {indexed} AND {conditions}) {statement}"
             ),
-        };
-        // It is planned each time, because a small group needs another plan than a large one.
-        sqlx::query_as::<Postgres, Row>(AssertSqlSafe(narrowed)).persistent(false)
+        }
     }
 
     pub(super) fn bind_to<Row>(self, query: SearchStatement<'a, Row>) -> SearchStatement<'a, Row> {

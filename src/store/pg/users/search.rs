@@ -70,6 +70,8 @@ pub struct FoundUser {
     pub user: User,
     /// The cursor for the page after it.
     pub place: UserCursor,
+    /// The number of all matches, if a first page had to read them. A total then needs no count of its own.
+    pub matches: Option<u64>,
 }
 
 /// A place in the order of a search.
@@ -387,7 +389,7 @@ impl UserSearch<'_> {
         let rows = call.run(filters.bind_to(statement).fetch_all(connection)).await?;
         Ok(rows
             .into_iter()
-            .map(|OfDomain(user)| FoundUser { place: UserCursor::Username(user.id), user })
+            .map(|OfDomain(user)| FoundUser { place: UserCursor::Username(user.id), user, matches: None })
             .collect())
     }
 
@@ -449,7 +451,7 @@ impl UserSearch<'_> {
                     SearchIndex::FamilyName => UserCursor::FamilyName(place, user.id),
                     SearchIndex::GivenName => UserCursor::GivenName(place, user.id),
                 };
-                ScannedRow { row: FoundUser { user, place }, is_match, is_last }
+                ScannedRow { row: FoundUser { user, place, matches: None }, is_match, is_last }
             });
         Ok(ScanResult::of_rows(found.collect(), |last: &FoundUser| last.place.clone()))
     }

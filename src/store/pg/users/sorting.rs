@@ -7,7 +7,7 @@ use std::str::FromStr;
 use hellojohn_control::documents::Tenant;
 use hellojohn_domain::accounts::user::{User, UserStatus};
 use sqlx::postgres::PgRow;
-use sqlx::{FromRow, Row as _};
+use sqlx::{AssertSqlSafe, FromRow, Postgres, Row as _, query_as};
 use time::OffsetDateTime;
 use uuid::Uuid;
 
@@ -117,6 +117,18 @@ impl UserOrder {
     }
 }
 
+/// The order's statement, where it must read all matches. It sorts only their ids, which takes half as long as whole rows.
+fn sort_ids_first(order: UserOrder, filters: SearchFilters<'_>, counts_matches: bool) -> String {
+    let columns = user_columns!();
+    let matches = if counts_matches { "count(*) OVER ()" } else { "NULL::bigint" };
+    let ids = order.statement().replacen(columns, &format!("id AS wanted, {matches} AS matches"), 1);
+    format!(
+        "SELECT place, matches, {columns} FROM ({}) page, \
+         LATERAL (SELECT * FROM users WHERE tenant = $1 AND id BETWEEN wanted AND wanted ORDER BY id LIMIT 1) u",
+        filters.narrow_text(&ids)
+    )
+}
+
 struct SortedUserRow(FoundUser);
 
 impl FromRow<'_, PgRow> for SortedUserRow {
@@ -126,7 +138,9 @@ impl FromRow<'_, PgRow> for SortedUserRow {
             Ok(time) => UserCursor::Time(time, user.id),
             Err(_) => UserCursor::Text(row.try_get("place")?, user.id),
         };
-        Ok(Self(FoundUser { user, place }))
+        // Most statements lack the column.
+        let matches = row.try_get::<i64, _>("matches").ok().map(i64::unsigned_abs);
+        Ok(Self(FoundUser { user, place, matches }))
     }
 }
 
@@ -176,9 +190,15 @@ impl UserSearch<'_> {
         limit: usize,
     ) -> Result<ScanResult<FoundUser, UserCursor>, StoreError> {
         let (connection, tenant, call) = self.0.call("user_search.sorted")?;
+        let by_words = matches!(filters.reach, SearchReach::Words);
+        let statement = if by_words || (matches!(filters.reach, SearchReach::All) && !order.has_index()) {
+            let text = sort_ids_first(order, filters, by_words && after.is_none());
+            query_as::<Postgres, ScannedRow<SortedUserRow>>(AssertSqlSafe(text))
+        } else {
+            filters.narrow(order.statement())
+        };
         // It is planned each time, so that PostgreSQL drops the conditions without a value.
-        let statement = filters
-            .narrow::<ScannedRow<SortedUserRow>>(order.statement())
+        let statement = statement
             .persistent(false)
             .bind(tenant.as_str())
             .bind(query.status.map(UserStatus::as_str))

@@ -18,13 +18,24 @@ const COUNT: &str = concat!("SELECT count(*) FROM users WHERE ", matches_query!(
 const COUNT_UP_TO: &str =
     concat!("SELECT count(*) FROM (SELECT FROM users WHERE ", matches_query!(), " LIMIT $4) found");
 
+impl UserQuery {
+    fn most_counted(&self) -> Option<i64> {
+        (self.is_quick && self.has_words()).then_some(QUICK_COUNT_ROWS)
+    }
+
+    /// The total of a search with so many matches. `None` if a quick count stops before that.
+    pub fn total_of(&self, matches: u64) -> Option<u64> {
+        self.most_counted().is_none_or(|most| matches <= most.unsigned_abs()).then_some(matches)
+    }
+}
+
 impl UserSearch<'_> {
     /// `None` if the search is quick, and counting is not.
     pub async fn count(&mut self, tenant: &Tenant, query: &UserQuery) -> Result<Option<u64>, StoreError> {
         if let Some(members) = self.count_memberships(tenant, query).await? {
             return Ok(u64::try_from(members).ok());
         }
-        let most = (query.is_quick && query.has_words()).then_some(QUICK_COUNT_ROWS);
+        let most = query.most_counted();
         let mut reach = self.find_reach(tenant, query).await?;
         if matches!(reach, SearchReach::Window(_)) {
             let exceeds = query_scalar(EXCEEDS).persistent(false);
@@ -55,7 +66,7 @@ impl UserSearch<'_> {
             count = count.bind(most + 1);
         }
         let (total,) = call.run(filters.bind_to(count).fetch_one(connection)).await?;
-        Ok(u64::try_from(total).ok().filter(|_| most.is_none_or(|most| total <= most)))
+        Ok(query.total_of(total.unsigned_abs()))
     }
 
     /// The total of a search for all members of one group or organization. It needs no row of an account.

@@ -41,6 +41,7 @@ pub(super) async fn list(
     let custom = read_custom_filters(raw_query.as_deref().unwrap_or_default())?;
     let query = read_user_query(&organizations, &by, &tenant, UserFilter { custom, ..filter }).await?;
     let users = Box::pin(service.search_users(&by, &tenant, &query, after.as_ref(), page.limit + 1)).await?;
+    let matches = users.found.first().and_then(|found| found.matches);
     let found: Vec<_> = users.found.into_iter().map(|found| (found.place.to_string(), found.user)).collect();
     let PageOf { items, next_cursor } = page.answer_until(found, |(place, _)| place, users.stopped_at);
     let mut items: Vec<_> = items.into_iter().map(|(_, user)| user_body(user)).collect();
@@ -54,7 +55,10 @@ pub(super) async fn list(
     let total = match (has_total, &after, &next_cursor) {
         (false, _, _) => None,
         (true, None, None) => Some(items.len() as u64),
-        (true, _, _) => Box::pin(service.count_found_users(&by, &tenant, &query)).await?,
+        (true, _, _) => match matches {
+            Some(matches) => query.total_of(matches),
+            None => Box::pin(service.count_found_users(&by, &tenant, &query)).await?,
+        },
     };
     Ok(Json(UserSearchPage { items, next_cursor, total }))
 }
