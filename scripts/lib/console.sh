@@ -78,6 +78,23 @@ SQL
   note "made in $((SECONDS - began)) s"
 }
 
+# crowd_divide: half of the users join the organization `large`, and the others one with five members. Another half joins the
+# group `half`, and nine of a thousand the group `team`.
+crowd_divide() {
+  psql <<'SQL'
+CREATE TEMPORARY TABLE members AS
+SELECT id, CASE WHEN n % 2 = 1 THEN 'large' ELSE 'small-' || (n + 9) / 10 END AS slug, n
+FROM (SELECT id, row_number() OVER (ORDER BY random()) AS n FROM users WHERE tenant = 'crowd') numbered;
+INSERT INTO organizations (tenant, id, slug, name, name_key, is_active, custom, created_at, updated_at)
+SELECT DISTINCT 'crowd', md5(slug)::uuid, slug, initcap(slug), slug, true, '{}'::jsonb, now(), now() FROM members;
+SET session_replication_role = replica;
+INSERT INTO organization_members (tenant, organization_id, user_id, roles, created_at)
+SELECT 'crowd', md5(slug)::uuid, id, ARRAY[CASE WHEN n = 1 OR n % 10 = 2 THEN 'owner' ELSE 'member' END], now() FROM members ORDER BY id;
+INSERT INTO user_roles SELECT tenant, id, 'half', now() FROM users WHERE tenant = 'crowd' AND random() < 0.5;
+INSERT INTO user_roles SELECT tenant, id, 'team', now() FROM users WHERE tenant = 'crowd' AND random() < 0.009;
+SQL
+}
+
 stats_are_fresh() { admin '/stats?tenant_id=crowd' | jq -e '.stale == false' >/dev/null; }
 
 console_url() { echo "http://localhost:$(console_port "$1")"; }

@@ -25,20 +25,24 @@ RETURN ('x' || left(md5(kind || n), 7))::bit(28)::integer % choices;
 CREATE FUNCTION pg_temp.aged_organization(n bigint) RETURNS bigint IMMUTABLE LANGUAGE sql
 RETURN CASE WHEN n % 2 = 1 THEN 0 ELSE (n + 9) / 10 END;
 
+-- The keys are spelled out, because `lower` follows the database's locale. The console's benchmark uses these names too.
+CREATE FUNCTION pg_temp.aged_names(n bigint, OUT given_name text, OUT given_key text, OUT family_name text, OUT family_key text)
+RETURNS SETOF record IMMUTABLE LANGUAGE sql AS $$
+    SELECT ('{Ada,José,Søren,Анна,Νίκος,محمد,נועה,प्रिया,美咲,민준,สมชาย,'
+            '太郎,Zoë,Łukasz,Jean-François,Siobhán,María de los Ángeles Guadalupe}'::text[])[n % 17 + 1],
+        ('{ada,josé,søren,анна,νίκος,محمد,נועה,प्रिया,美咲,민준,สมชาย,'
+            '太郎,zoë,łukasz,jean-françois,siobhán,maría de los ángeles guadalupe}'::text[])[n % 17 + 1],
+        ('{Lovelace,Müller,O''Brien,Nguyễn,Çelik,Иванова,Παππά,حداد,כהן,शर्मा,王,김,Dvořák,山田,Álvarez,van der Berg,García Márquez,'
+            'Smith,Weiß,Işık,da Silva,Okonkwo,Wolfeschlegelsteinhausenbergerdorff-Featherstonehaugh}'::text[])[n % 23 + 1],
+        ('{lovelace,müller,o''brien,nguyễn,çelik,иванова,παππά,حداد,כהן,शर्मा,王,김,dvořák,山田,álvarez,van der berg,garcía márquez,'
+            'smith,weiß,işık,da silva,okonkwo,wolfeschlegelsteinhausenbergerdorff-featherstonehaugh}'::text[])[n % 23 + 1]
+$$;
+
 -- The users with the numbers from `low` to `high`, and what each of them has.
 CREATE FUNCTION pg_temp.add_aged_users(
     slug text, low integer, high integer, client text, client_key uuid, hash text, moment timestamptz
 ) RETURNS void LANGUAGE plpgsql AS $$
 DECLARE
-    -- The keys are spelled out, because `lower` follows the database's locale.
-    given_names text[] := '{Ada,José,Søren,Анна,Νίκος,محمد,נועה,प्रिया,美咲,민준,สมชาย,'
-        '太郎,Zoë,Łukasz,Jean-François,Siobhán,María de los Ángeles Guadalupe}';
-    given_keys text[] := '{ada,josé,søren,анна,νίκος,محمد,נועה,प्रिया,美咲,민준,สมชาย,'
-        '太郎,zoë,łukasz,jean-françois,siobhán,maría de los ángeles guadalupe}';
-    family_names text[] := '{Lovelace,Müller,O''Brien,Nguyễn,Çelik,Иванова,Παππά,حداد,כהן,शर्मा,王,김,Dvořák,山田,Álvarez,van der Berg,García Márquez,'
-        'Smith,Weiß,Işık,da Silva,Okonkwo,Wolfeschlegelsteinhausenbergerdorff-Featherstonehaugh}';
-    family_keys text[] := '{lovelace,müller,o''brien,nguyễn,çelik,иванова,παππά,حداد,כהן,शर्मा,王,김,dvořák,山田,álvarez,van der berg,garcía márquez,'
-        'smith,weiß,işık,da silva,okonkwo,wolfeschlegelsteinhausenbergerdorff-featherstonehaugh}';
     agent text := 'Mozilla/5.0 (X11; Linux x86_64; rv:128.0) Gecko/20100101 Firefox/128.0';
 BEGIN
     CREATE TEMPORARY TABLE aged AS
@@ -52,12 +56,12 @@ BEGIN
 
     INSERT INTO users (tenant, id, email, email_key, password_hash, given_name, given_key, family_name, family_key, locale,
         custom, status, email_verified, created_at, updated_at, last_login_at)
-    SELECT slug, id, email, email, hash, given_names[n % 17 + 1], given_keys[n % 17 + 1], family_names[n % 23 + 1],
-        family_keys[n % 23 + 1], ('{en,de,es,fr,ja}'::text[])[n % 5 + 1],
+    SELECT slug, id, email, email, hash, given_name, given_key, family_name, family_key,
+        ('{en,de,es,fr,ja}'::text[])[n % 5 + 1],
         jsonb_build_object('employee', 'E' || n, 'floor', n % 12,
             'department', ('{Finance,Sales,Research,Support}'::text[])[pg_temp.aged_pick('department', n, 4) + 1]),
         CASE WHEN is_active THEN 'active' ELSE 'disabled' END, n % 20 <> 18, joined, joined, seen
-    FROM aged;
+    FROM aged, pg_temp.aged_names(n);
 
     -- Groups are filled one after the other, so the rows of a user lie on different pages.
     INSERT INTO user_roles (tenant, user_id, role, granted_at, expires_at)
