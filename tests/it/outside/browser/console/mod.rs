@@ -3,6 +3,7 @@
 mod applications;
 mod cluster;
 pub(super) mod connections;
+mod large_tenant;
 mod search;
 mod tenant;
 mod tour;
