@@ -112,7 +112,6 @@ const TEMPLATES: &[(&str, &str)] = templates![
     "organizations_off",
     "overview",
     "overview_figures",
-    "paging",
     "panels",
     "people",
     "person",

@@ -46,7 +46,7 @@ const TIME_TO_SHOW_PROBLEM: Duration = Duration::from_millis(500);
 const FORM_TOKEN: &str = "form_token";
 /// The parameters that say what a page shows. A posted form takes only these from the query, because browsers
 /// post to the page's URL, and a stranger's link must not add fields.
-const PAGE_PARAMETERS: [&str; 8] = ["cursor", "kind", "link", "new", "of", "only", "tab", "tenant_id"];
+const PAGE_PARAMETERS: [&str; 6] = ["kind", "link", "new", "of", "tab", "tenant_id"];
 
 /// Who may open a page.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
