@@ -111,6 +111,11 @@ impl CohortReader<'_> {
         self.unread = UnreadUsers::After(user.0);
     }
 
+    /// Also tells users apart by these stored roles. Call it first.
+    pub(crate) fn split_by(&mut self, roles: BTreeSet<String>) {
+        self.split.roles.extend(roles);
+    }
+
     /// Leaves out all other users. Call it first.
     pub(crate) fn restrict_to(&mut self, mut users: Vec<Uuid>) {
         users.sort_unstable();

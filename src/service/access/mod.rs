@@ -67,7 +67,7 @@ use self::password_api::takes_password_for;
 pub(crate) use self::password_api::{check_password_api, check_secret, passes_tokens_on};
 pub use self::point::AccessPoint;
 pub use self::prediction::AccountLoss;
-pub(crate) use self::prediction::PREDICTION_TIME;
+pub(crate) use self::prediction::{PREDICTION_TIME, PredictedApiAccess};
 pub use self::presented_client::{ClientProof, PresentedClient};
 pub(crate) use self::presented_client::{has_secret, valid_hashes};
 pub(crate) use self::presented_token::{invalid_token, narrow_claims};

@@ -6,16 +6,20 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use hellojohn_control::documents::Client;
+use hellojohn_control::documents::{Client, Tenant, TenantApi};
 use hellojohn_control::{ClientId, TenantEntry};
-use hellojohn_domain::accounts::user::UserId;
+use hellojohn_domain::accounts::user::{UserId, UserStatus};
 use hellojohn_domain::control_plane::deciding_settings::{client_change_decides, tenant_change_decides};
 use hellojohn_domain::control_plane::predicted_access::{PredictedAccess, PredictedClientAccess};
 use hellojohn_domain::login::first_factor::FirstFactor;
+use hellojohn_domain::roles::held_roles::roles_that_give_any;
 use hellojohn_domain::roles::role::Role;
+use serde::Serialize;
 use tokio::time::{Instant, timeout_at};
 
-use super::{AccessPoint, AccessPolicy, AccessRequest, AccountFacts, UserCohort, login_methods_of};
+use super::{
+    AccessPoint, AccessPolicy, AccessRequest, AccountFacts, UserCohort, api_allows, login_methods_of,
+};
 use crate::user_store::UserStores;
 use crate::{AdminTask, Result};
 
@@ -28,6 +32,14 @@ pub enum AccountLoss {
     /// It is disabled or deleted.
     Everything,
     Roles(Vec<Role>),
+}
+
+/// How many users an API begins and ceases to allow.
+#[derive(Debug, Serialize)]
+pub(crate) struct PredictedApiAccess {
+    name: String,
+    gaining: u64,
+    losing: u64,
 }
 
 /// What becomes of the administrators of today.
@@ -81,6 +93,57 @@ impl AccessPolicy {
     ) -> PredictedAccess {
         let count = self.compare_accounts(stores, entry, user, loss, author);
         within(deadline, Box::pin(count)).await
+    }
+
+    /// For the APIs that both states have. `None` if the users could not be counted.
+    pub(crate) async fn predict_api_access(
+        &self,
+        stores: &UserStores,
+        states: [&Tenant; 2],
+        deadline: Instant,
+    ) -> Option<Vec<PredictedApiAccess>> {
+        timeout_at(deadline, Box::pin(self.compare_apis(stores, states))).await.ok()?.ok()
+    }
+
+    async fn compare_apis(
+        &self,
+        stores: &UserStores,
+        states: [&Tenant; 2],
+    ) -> Result<Vec<PredictedApiAccess>> {
+        let ([before, after], now) = (states, self.clock.now());
+        let (mut touched, mut roles) = (Vec::new(), BTreeSet::new());
+        for (name, new) in &after.settings.apis {
+            let Some(old) = before.settings.apis.get(name) else { continue };
+            let (old_roles, new_roles) = (roles_that_open(before, old), roles_that_open(after, new));
+            if old.everybody != new.everybody || old_roles != new_roles {
+                roles.extend(old_roles);
+                roles.extend(new_roles);
+                touched.push((PredictedApiAccess { name: name.clone(), gaining: 0, losing: 0 }, old, new));
+            }
+        }
+        if touched.is_empty() {
+            return Ok(Vec::new());
+        }
+        let mut reader = self.cohort_reader(stores, states, &[], &[]);
+        reader.split_by(roles);
+        while let Some(batch) = reader.next_batch().await? {
+            for UserCohort { user, facts, user_ids, .. } in batch {
+                if user.status == UserStatus::Disabled || user.is_expired_at(now) {
+                    continue;
+                }
+                let (earlier, later) = (facts.roles.of_account(before), facts.roles.of_account(after));
+                for (counted, old, new) in &mut touched {
+                    match (api_allows(old, &earlier), api_allows(new, &later)) {
+                        (false, true) => counted.gaining += user_ids.len() as u64,
+                        (true, false) => counted.losing += user_ids.len() as u64,
+                        (true, true) | (false, false) => {}
+                    }
+                }
+                tokio::task::coop::consume_budget().await;
+            }
+        }
+        let counts = touched.into_iter().map(|(counted, ..)| counted);
+        Ok(counts.filter(|counted| counted.gaining + counted.losing > 0).collect())
     }
 
     async fn compare_states(
@@ -217,6 +280,12 @@ fn touched_clients(before: &TenantEntry, after: &TenantEntry, is_same_tenant: bo
     };
     let names = before.clients.keys().chain(after.clients.keys());
     names.filter(|&name| !is_same_tenant || differs(name)).cloned().collect()
+}
+
+/// The stored roles that give one which the API allows.
+fn roles_that_open(tenant: &Tenant, api: &TenantApi) -> BTreeSet<String> {
+    let allowed: Vec<&str> = api.allow.iter().map(String::as_str).collect();
+    roles_that_give_any(tenant, &allowed).into_iter().map(str::to_owned).collect()
 }
 
 /// These clients in each state that has them.

@@ -14,7 +14,7 @@ use serde_json::json;
 use tokio::time::Instant;
 
 use super::ControlPlaneService;
-use crate::access::{AccountLoss, PREDICTION_TIME};
+use crate::access::{AccountLoss, PREDICTION_TIME, PredictedApiAccess};
 use crate::{AdminTask, Code, Principal, Result};
 
 /// A write that has not been made yet.
@@ -31,6 +31,8 @@ pub enum DraftedChange {
 pub struct DraftedEffect {
     /// For the users of today.
     predicted: PredictedAccess,
+    /// The APIs at which a user gains or loses access. `None` if the users could not be counted.
+    apis: Option<Vec<PredictedApiAccess>>,
     /// The clients that begin to let in accounts that no administrator has created.
     openings: Vec<(ClientId, ConfigWarning<'static>)>,
 }
@@ -38,7 +40,9 @@ pub struct DraftedEffect {
 impl DraftedEffect {
     /// Whether it is known that access stays as it is.
     pub fn is_none(&self) -> bool {
-        self.predicted.is_unchanged() && self.openings.is_empty()
+        self.predicted.is_unchanged()
+            && self.apis.as_ref().is_some_and(Vec::is_empty)
+            && self.openings.is_empty()
     }
 }
 
@@ -75,12 +79,14 @@ impl ControlPlaneService {
                     .access
                     .predict_account_loss(&self.stores, &before, user, &loss, author, deadline)
                     .await;
-                return Ok(DraftedEffect { predicted, openings: Vec::new() });
+                return Ok(DraftedEffect { predicted, apis: Some(Vec::new()), openings: Vec::new() });
             }
         }
         let predicted =
             self.access.predict(&self.stores, &before, &after, author.account_in(&before), deadline).await;
-        Ok(DraftedEffect { predicted, openings: find_openings(&before, &after) })
+        let states = [&*before.tenant, &*after.tenant];
+        let apis = self.access.predict_api_access(&self.stores, states, deadline).await;
+        Ok(DraftedEffect { predicted, apis, openings: find_openings(&before, &after) })
     }
 }
 

@@ -63,6 +63,31 @@ async fn the_console_asks_before_users_lose_access_or_administrators_are_locked_
 }
 
 #[tokio::test]
+async fn the_console_asks_before_users_gain_or_lose_an_api() {
+    const API: &str = "/tenants/acme/apis/wiki";
+    const GROUP: &str = "/tenants/acme/groups/staff?tab=settings";
+    let world = World::with_console().await;
+    let api = json!({"resource": "https://wiki.example/api", "everybody": true});
+    world.set(json!({"apis": {"wiki": api}, "groups": {"editors": {}, "staff": {}}})).await;
+    world.holder_of("editors").await;
+    world.holder_of("staff").await;
+    world.register("acme", "ann@example.com").await;
+    let (mut root, _) = world.in_console("local", ROOT).await;
+    for (path, fields, words) in [
+        (API, vec![("everybody", ""), ("allow", "editors")], "2 users lose access"),
+        (GROUP, vec![("roles", "editors")], "1 user gains access"),
+    ] {
+        let form = root.visit(path).await;
+        let question = root.send_unconfirmed(path, &form, &fields).await;
+        question.says(200, &format!("<strong>API wiki</strong>: {words}"));
+        root.send_unconfirmed(path, &question, &[]).await.says(200, SAVED);
+    }
+    let form = root.visit(API).await;
+    root.send_unconfirmed(API, &form, &[("displayName", "Our wiki")]).await.says(200, SAVED);
+    world.end().await;
+}
+
+#[tokio::test]
 async fn the_console_asks_before_networks_that_leave_the_visitor_out() {
     let world = World::with_console().await;
     let (mut root, _) = world.in_console("local", ROOT).await;
