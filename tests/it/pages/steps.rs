@@ -85,6 +85,21 @@ async fn a_request_for_a_new_login_gets_no_offer() {
 }
 
 #[tokio::test]
+async fn the_pages_beside_a_new_login_make_no_offer_either() {
+    let mailing = Box::pin(Mailing::with_ways(json!({"logins": {"mailCode": true}}))).await;
+    let mut ann = mailing.world.visitor();
+    ann.sit(ANN).await;
+    let login = ann.open("/login?tenant_id=acme&client_id=app&prompt=login").await;
+    let sign_up = ann.click(&login, "Create an account").await;
+    let asked = ann.submit(&login, &[("email", ANN), ("do", "mail_code")]).await;
+    let code = ann.follow(&asked).await;
+    for page in [sign_up, code] {
+        assert!(page.answer.status == 200 && !page.text().contains(OFFER), "{}", page.url);
+    }
+    mailing.end().await;
+}
+
+#[tokio::test]
 async fn a_second_login_is_no_logout() {
     const LOGOUTS: &str = "SELECT count(*) FROM audit_events WHERE action = 'user.logout'";
     let world = World::with_apps().await;

@@ -55,7 +55,7 @@ pub(crate) struct PageRequest {
     pub(crate) two_factors: bool,
     /// Whether the user wants to stay logged in. The page of the second factor keeps it in its address.
     pub(crate) stays: bool,
-    /// Whether the login page must not offer the browser's session. Its URL then has `prompt=login`.
+    /// Whether the pages of a login must not offer the browser's session. Their URLs then have `prompt=login`.
     pub(crate) asks_again: bool,
     /// The step that the URL names.
     pub(crate) step: Option<PageStep>,
@@ -313,6 +313,7 @@ impl PageRequest {
 
     fn address(&self, page: &str, client_id: Option<&ClientId>, return_to: Option<&ReturnTo>) -> String {
         let mut query = Serializer::new(String::new());
+        let leads_to_login = matches!(page, "login" | "code" | "register" | "forgot");
         let kept = [
             ("tenant_id", self.tenant_id.as_deref()),
             ("client_id", client_id.map(ClientId::as_str)),
@@ -320,7 +321,7 @@ impl PageRequest {
             ("ui_locales", self.ui_locales.as_deref()),
             ("acr_values", self.two_factors.then_some(LOA_TWO)),
             ("stay", (self.stays && matches!(page, "mfa" | "code" | "password" | "terms")).then_some("1")),
-            ("prompt", (self.asks_again && page == "login").then_some("login")),
+            ("prompt", (self.asks_again && leads_to_login).then_some("login")),
             ("return_to", return_to.map(ReturnTo::as_str)),
         ];
         for (name, value) in kept.into_iter().filter_map(|(name, value)| Some((name, value?))) {
