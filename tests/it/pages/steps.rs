@@ -230,6 +230,25 @@ async fn going_back_to_the_consent_sends_the_application_nothing() {
 }
 
 #[tokio::test]
+async fn an_error_page_and_a_logout_leave_no_form_in_the_history() {
+    let world = World::with_apps().await;
+    world.register("acme", ANN).await;
+    let mut ann = world.visitor();
+    let (_, consent) = log_in(&mut ann, &with(&ASK, &[("prompt", "consent")])).await;
+    let failed = ann.submit(&consent, &[("answer", "perhaps")]).await;
+    failed.shows(400, "invalid_parameter");
+    ann.reload(&failed).await.shows(200, "name=\"answer\"");
+
+    let question = ann.open("/t/acme/oauth2/logout").await;
+    let refused = ann.post(&question.action(), &[], &[("csrf_token", "stale")]).await;
+    let again = ann.reload(&refused).await;
+    let left = ann.submit(&again, &[]).await;
+    assert!(!ann.is_logged_in("acme").await);
+    assert_eq!(ann.reload(&left).await.answer.status, 200);
+    world.end().await;
+}
+
+#[tokio::test]
 async fn a_reset_and_an_invitation_can_be_opened_again_at_each_step() {
     let mailing = Box::pin(Mailing::with_ways(json!({}))).await;
     let (world, mut ann) = (&mailing.world, mailing.world.visitor());

@@ -122,7 +122,7 @@ async fn answer(
                 form_urlencoded::Serializer::new(String::new()).extend_pairs(params.iter()).finish()
             });
             let query = repeated.as_deref().or(uri.query());
-            let place = ErrorPlace { language, path: uri.path(), query, hosted: hosted.as_ref() };
+            let place = ErrorPlace { query, hosted: hosted.as_ref(), ..ErrorPlace::at(uri.path(), language) };
             let page = error_page(place, &error);
             Ok(refused(error.into()).told_by(page))
         }

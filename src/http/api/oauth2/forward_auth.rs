@@ -180,12 +180,7 @@ async fn finish_login(
         Err(error) if is_outage(&error) => Err(error),
         Err(error) => {
             // Without a tenant, the page links to the root of the site.
-            let place = ErrorPlace {
-                language: requester.language,
-                path: PROXY_CALLBACK_PATH,
-                query: None,
-                hosted: None,
-            };
+            let place = ErrorPlace::at(PROXY_CALLBACK_PATH, requester.language);
             let page = error_page(place, &error);
             Ok(ApiError::from(error).of_client(Some(site.client_name())).told_by(page))
         }

@@ -17,7 +17,7 @@ use super::html_page::{HtmlPage, MESSAGE, alert_text, set_retry_after};
 use super::language::RequestLanguage as _;
 use super::page_request::tenant_in_path;
 use crate::api::oauth2;
-use crate::server::error::status_of;
+use crate::server::error::{area_of, status_of};
 use crate::server::extract::PathTenant;
 use crate::server::relative_address::relative_address;
 use crate::{ApiError, ApiResult};
@@ -35,12 +35,14 @@ pub(crate) struct ErrorPlace<'a> {
     pub(crate) query: Option<&'a str>,
     /// The tenant and client, if known.
     pub(crate) hosted: Option<&'a PageTenant>,
+    /// Whether the request is the POST of a hosted page.
+    pub(crate) answers_form: bool,
 }
 
 impl<'a> ErrorPlace<'a> {
     /// A request of an unknown tenant that cannot be repeated.
     pub(crate) fn at(path: &'a str, language: Language) -> Self {
-        Self { language, path, query: None, hosted: None }
+        Self { language, path, query: None, hosted: None, answers_form: false }
     }
 }
 
@@ -54,7 +56,8 @@ pub(crate) async fn show(
     let name = NAMED.into_iter().find(|name| Some(*name) == params.get("error")).unwrap_or("other");
     let (hosted, query) = (tenant_of_error(&oauth, uri.path(), &params), format!("error={name}"));
     let language = Language::at(&uri, &headers);
-    let place = ErrorPlace { language, path: uri.path(), query: Some(&query), hosted: hosted.as_ref() };
+    let place =
+        ErrorPlace { query: Some(&query), hosted: hosted.as_ref(), ..ErrorPlace::at(uri.path(), language) };
     let (title, words) = (format!("error_{name}_title"), text(language, &format!("error_{name}")));
     Ok(explain(place, StatusCode::OK, &title, words, None)?)
 }
@@ -78,7 +81,11 @@ pub(crate) fn error_page(place: ErrorPlace<'_>, error: &Error) -> Response {
         Some(_) if error.code() == Code::RouteNotFound => Some(""),
         query => query.filter(|query| query.is_empty() || passes(status)),
     };
-    let place = ErrorPlace { query, ..place };
+    // A GET lacks the form's token or message. So the form stays in the history while a reload may still succeed.
+    let needs_form =
+        matches!(area_of(place.path), Some("reset" | "verify-email" | "join" | "saml" | "oauth2"));
+    let answers_form = place.answers_form && !(needs_form && passes(status));
+    let place = ErrorPlace { query, answers_form, ..place };
     let words =
         hook_message(error).map_or_else(|| alert_text(place.language, words, Some(error)), str::to_owned);
     let mut response =
@@ -129,12 +136,13 @@ fn explain(
     words: &str,
     error: Option<&Error>,
 ) -> Result<Response> {
-    let ErrorPlace { language, path, query, hosted } = place;
+    let ErrorPlace { language, path, query, hosted, answers_form } = place;
     let here = query.map(|query| format!("?{query}"));
     let page = HtmlPage {
         status,
         here: here.as_deref(),
         alert: Some(words),
+        answers_form,
         ..HtmlPage::new(language, hosted, text(language, title))
     };
     let home =
@@ -147,4 +155,24 @@ fn explain(
     let (detail, code) = error.map(|error| (error.public_text(), error.code().as_str())).unzip();
     let retries = here.is_some() && error.is_some_and(is_outage);
     page.show(MESSAGE, context! { link, link_text, detail, code, retries })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_form_stays_in_the_history_if_only_a_reload_can_repeat_it() {
+        for (path, code, is_replaced) in [
+            ("/t/acme/login", Code::Busy, true),
+            ("/t/acme/reset", Code::InvalidParameter, true),
+            ("/t/acme/reset", Code::Busy, false),
+            ("/t/acme/saml/sso", Code::Busy, false),
+        ] {
+            let place = ErrorPlace { answers_form: true, ..ErrorPlace::at(path, Language::ENGLISH) };
+            let page = error_page(place, &Error::new(code));
+            let policy = page.headers()["content-security-policy"].to_str().unwrap();
+            assert_eq!(policy.contains("script-src"), is_replaced, "{path}");
+        }
+    }
 }

@@ -156,6 +156,7 @@ impl LogoutPage {
             status: if refused { StatusCode::FORBIDDEN } else { StatusCode::OK },
             alert: refused.then(|| text(language, "form_expired")),
             here: Some(&here),
+            answers_form: self.visit.is_form,
             ..HtmlPage::new(language, hosted, text(language, "logout_title"))
         };
         let sessions = self.visit.sessions();
@@ -194,11 +195,9 @@ impl LogoutPage {
                     Some(_) => (self.visit.link_to_with_client("login", None), "log_in"),
                     None => (self.visit.relative("/"), "error_home"),
                 };
-                HtmlPage { alert, ..HtmlPage::new(language, hosted, text(language, title)) }.show_end(
-                    text(language, said),
-                    &link,
-                    text(language, words),
-                )?
+                let answers_form = self.visit.is_form;
+                HtmlPage { alert, answers_form, ..HtmlPage::new(language, hosted, text(language, title)) }
+                    .show_end(text(language, said), &link, text(language, words))?
             }
         };
         // If the cookie was not sent, the browser may still have sessions.

@@ -195,7 +195,8 @@ fn write(response: &mut Response, error: &Error, asker: &Asker, edge: &Edge) {
     };
     if let Some(language) = asker.reads.filter(|_| is_page) {
         let query = (asker.method == Method::GET).then(|| asker.uri.query().unwrap_or_default());
-        let place = ErrorPlace { language, path, query, hosted: hosted.as_ref() };
+        let answers_form = asker.is_page && asker.method == Method::POST;
+        let place = ErrorPlace { language, path, query, hosted: hosted.as_ref(), answers_form };
         let (page, body) = pages::error_page(place, error).into_parts();
         headers.extend(page.headers);
         headers.remove(header::CONTENT_LENGTH);
