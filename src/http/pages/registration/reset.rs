@@ -61,7 +61,19 @@ pub(crate) async fn set(
     let Some(token) = mailed_link::parse_token(below.as_ref(), &text_of_token) else {
         return Ok(invalid_link_page(visit, None, NEW)?);
     };
-    Box::pin(take_name(&registration_service, &requester, &token, &params)).await?;
+    match Box::pin(take_name(&registration_service, &requester, &token, &params)).await {
+        Err(error) if matches!(error.payload(), Payload::Fields(_)) => {
+            return Ok(Box::pin(refuse_name(
+                &login_service,
+                &registration_service,
+                &requester,
+                visit,
+                &token,
+            ))
+            .await?);
+        }
+        stored => stored?,
+    }
     let wants_code = params.get("do") == Some("mail_code");
     if wants_code || params.get("passkey").is_some() {
         return Ok(match registration_service.check_reset_token(&requester, &text_of_token).await {
@@ -111,6 +123,19 @@ pub(crate) async fn set(
         },
     };
     Ok(shown?)
+}
+
+async fn refuse_name(
+    login_service: &LoginService,
+    registration_service: &RegistrationService,
+    requester: &Requester,
+    visit: PageRequest,
+    token: &OpaqueToken,
+) -> Result<Response> {
+    let account = registration_service.check_reset_token(requester, token.secret()).await?;
+    let page = InvitationPage::new(visit, token, &account)?;
+    let alert = text(page.form_page.request.language, "name_wrong");
+    page.show(login_service, registration_service, StatusCode::BAD_REQUEST, alert).await
 }
 
 /// What follows the new password: the application, the second factor, or a page that says it is done.
