@@ -138,6 +138,37 @@ async fn a_device_gets_tokens_once_and_only_after_its_user_was_asked() {
 }
 
 #[tokio::test]
+async fn the_pages_of_a_device_survive_a_reload_the_back_button_and_a_second_tab() {
+    let world = with_devices().await;
+    let (device, mut ann) = (TestDevice::start(&world, &[]).await, world.visitor());
+    let form = ann.open("/t/acme/device").await;
+    let found = ann.type_user_code(&device.user_code).await;
+    let asked = ann.go_on(&found).await;
+    let login = ann.follow(&asked).await;
+    world.clock.advance(Duration::from_secs(1));
+    ann.sit(ANN).await;
+    let offer = ann.reload(&login).await;
+    let asked = ann.click(&offer, "Continue as ann@example.com").await;
+    let question = ann.follow(&asked).await;
+    let again = ann.reload(&question).await;
+    again.shows(200, &device.user_code);
+    assert_eq!(device.error(&world).await, "authorization_pending");
+
+    let second_tab = ann.device_question(&device.user_code).await.unwrap();
+    let sent = ann.submit(&again, &[("answer", "allow")]).await;
+    let done = ann.open(&sent.goes_to()).await;
+    ann.reload(&done).await.shows(200, "The device is connected");
+    assert!(ann.answer_device(&second_tab, "allow").await.contains("The device is connected"));
+    // No page may call the connected device refused.
+    let back = ann.reload(&question).await;
+    assert!(ann.answer_device(&back, "deny").await.contains("used or expired"));
+    ann.reload(&form).await.shows(200, "name=\"user_code\"");
+    world.clock.advance(Duration::from_secs(10));
+    assert_eq!(device.poll(&world, &[]).await.status, 200);
+    world.end().await;
+}
+
+#[tokio::test]
 async fn the_request_of_a_device_cannot_be_changed_or_guessed() {
     let world = with_devices().await;
     for (client, expected) in [("web", "unauthorized_client"), ("server", "invalid_client")] {

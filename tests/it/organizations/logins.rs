@@ -230,6 +230,29 @@ async fn a_member_of_two_organizations_chooses_one_in_the_browser() {
     world.end().await;
 }
 
+#[tokio::test]
+async fn the_choice_of_an_organization_survives_a_reload_the_back_button_and_a_second_tab() {
+    let (world, ..) = Box::pin(world_with_consultant()).await;
+    let mut browser = world.visitor();
+    browser.sit(ADA).await;
+    let first = browser.open_login(&with(&ASK, &[("state", "first")])).await;
+    let second = browser.open_login(&with(&ASK, &[("state", "second")])).await;
+    let again = browser.reload(&first).await;
+    for (page, slug, state) in [(&again, "globex", "first"), (&second, "initech", "second")] {
+        let sent = choose(&mut browser, page, slug).await;
+        assert_eq!(sent.sent("state").as_deref(), Some(state));
+        assert_eq!(slug_in(&world.redeem(&sent.sent("code").unwrap(), &[]).await), slug);
+    }
+
+    // The application gets no second response without a click.
+    let back = browser.reload(&second).await;
+    back.shows(200, "You are logged in as");
+    let code = browser.click(&back, "Continue").await.sent("code").unwrap();
+    assert_eq!(slug_in(&world.redeem(&code, &[]).await), "initech");
+    drop(browser);
+    world.end().await;
+}
+
 /// The tokens that `app` gets with `prompt=none`.
 async fn renew_silently(browser: &mut PageBrowser<'_>, more: &[(&str, &str)]) -> TestAnswer {
     let silent = authorize_with(browser, &[more, &[("prompt", "none")]].concat()).await;
