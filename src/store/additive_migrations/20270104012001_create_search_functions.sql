@@ -4,7 +4,8 @@ CREATE FUNCTION fold_text(original text) RETURNS text LANGUAGE plpgsql IMMUTABLE
 DECLARE
     folded text = lower(original COLLATE "C");
 BEGIN
-    IF octet_length(folded) = length(folded) THEN
+    -- Another encoding lacks characters of the table below.
+    IF octet_length(folded) = length(folded) OR getdatabaseencoding() <> 'UTF8' THEN
         RETURN btrim(regexp_replace(folded, '[^a-z0-9]+', ' ', 'g'));
     END IF;
     SELECT string_agg(coalesce('{

@@ -142,6 +142,27 @@ async fn list_collations(db: &TestDb) -> Vec<String> {
     sqlx::query_scalar(statement).fetch_all(&mut db.connection().await).await.unwrap()
 }
 
+/// An early release accepted such a database. An error here would stop its migration, and each write of such a name.
+#[tokio::test]
+async fn a_database_in_another_encoding_keeps_the_ascii_words() {
+    let db = TestDb::empty().await;
+    let mut admin = db.connection().await;
+    let name: String =
+        sqlx::query_scalar("SELECT current_database()::text").fetch_one(&mut admin).await.unwrap();
+    let create = format!(
+        "CREATE DATABASE {name}_euc ENCODING 'EUC_JP' LC_COLLATE 'C' LC_CTYPE 'C' TEMPLATE template0"
+    );
+    sqlx::raw_sql(AssertSqlSafe(create)).execute(&mut admin).await.unwrap();
+    let dsn = format!("{}&dbname={name}_euc", db.dsn());
+    let mut connection = <sqlx::PgConnection as sqlx::Connection>::connect(&dsn).await.unwrap();
+    let functions =
+        include_str!("../../../src/store/additive_migrations/20270104012001_create_search_functions.sql");
+    sqlx::raw_sql(functions).execute(&mut connection).await.unwrap();
+    let words: Vec<String> =
+        sqlx::query_scalar("SELECT searchable_words('山田 Ann')").fetch_one(&mut connection).await.unwrap();
+    assert_eq!(words, ["ann"]);
+}
+
 #[tokio::test]
 async fn every_character_is_folded_alike_in_rust_and_in_sql() {
     let db = TestDb::new().await;
