@@ -310,7 +310,7 @@ impl OrganizationsCommand {
                     let OrganizationArgs { named, tenant, connection } = &member.organization;
                     let api = connection.authorised(context).await?;
                     let id = member.user.find_id(&api, tenant).await?;
-                    let by_email = matches!(member.user, UserArgument::Email(_));
+                    let by_email = member.user.may_name_a_stranger();
                     let change = OrganizationMemberChange { roles: roles.clone(), by_email };
                     let answer = api
                         .send(PutOrganizationMember::call(named, &id).tenant(tenant).body(&change))

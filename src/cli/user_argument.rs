@@ -26,6 +26,11 @@ impl UserArgument {
         }
     }
 
+    /// Only an id shows that the administrator knows the account. A stranger can choose an email address, and a name with it.
+    pub(super) fn may_name_a_stranger(&self) -> bool {
+        !matches!(self, Self::Id(_))
+    }
+
     pub(super) async fn find_id(&self, api: &ApiClient, tenant: &Slug) -> Result<UserId, CommandError> {
         match self {
             Self::Id(id) => Ok(*id),

@@ -236,7 +236,7 @@ impl GroupMemberArgs {
         for user in &self.users {
             ids.insert(user.find_id(&api, &self.group.tenant).await?);
         }
-        let by_email = self.users.iter().any(|user| matches!(user, UserArgument::Email(_)));
+        let by_email = self.users.iter().any(UserArgument::may_name_a_stranger);
         let mut change = GroupMemberChange { by_email, until, keep_expiry, ..GroupMemberChange::default() };
         let (users, done) = if adds { (&mut change.add, "added") } else { (&mut change.remove, "removed") };
         users.extend(&ids);

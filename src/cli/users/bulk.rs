@@ -126,7 +126,7 @@ impl BulkUsersArgs {
             origin: self.origin,
             client_id: self.client.clone(),
             organization: self.organization.clone(),
-            by_email: self.users.iter().any(|user| !matches!(user, UserArgument::Id(_))),
+            by_email: self.users.iter().any(UserArgument::may_name_a_stranger),
             dry_run: self.dry_run,
             expected: self.expected,
             ..NewBulkAction::new(self.action)

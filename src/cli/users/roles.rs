@@ -55,7 +55,7 @@ impl UserRolesArgs {
         let answer = if add.is_empty() && remove.is_empty() {
             api.send(GetUserRoles::call(&id).tenant(tenant)).await?
         } else {
-            let by_email = matches!(user, UserArgument::Email(_));
+            let by_email = user.may_name_a_stranger();
             let change = RoleChange {
                 add: add.clone(),
                 remove: remove.clone(),

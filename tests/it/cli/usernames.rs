@@ -36,3 +36,21 @@ async fn a_command_finds_a_user_by_username() {
     }
     world.end().await;
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_username_gives_no_role_to_an_account_that_a_stranger_may_have_registered() {
+    let world = World::new().await;
+    let bearer = world.admin().await;
+    world.register("acme", "eve@example.com").await;
+    let id = world.id_of("eve@example.com").await;
+    let shown = world.on_user("GET", &id, "").await.json();
+    let (url, _) = serve(world.router.clone(), &[]).await;
+    let (directory, env) = (tempfile::tempdir().unwrap(), [("HELLOJOHN_BEARER", bearer.as_str())]);
+    for (name, is_added) in [(shown["user"]["username"].as_str().unwrap(), false), (id.as_str(), true)] {
+        let command = format!("hellojohn users roles {name} --add editor --tenant acme");
+        let run = ran_with(&url, directory.path(), &command, &env).await;
+        assert_eq!(run.code == 0, is_added, "{name}: {}", run.err);
+        assert_eq!(run.err.contains("is not confirmed"), !is_added, "{name}: {}", run.err);
+    }
+    world.end().await;
+}
