@@ -1,6 +1,6 @@
 //! A user on the command line: an id, an email address or a username.
 
-use hellojohn_api::operations::users::{GetUserByUsername, SearchUsers, UserFilter, UsernameQuery};
+use hellojohn_api::operations::users::{GetUserByUsername, SearchUsers, UserBody, UserFilter, UsernameQuery};
 use hellojohn_client::{ApiClient, CallError};
 use hellojohn_control::Slug;
 use hellojohn_domain::accounts::email::Email;
@@ -37,20 +37,27 @@ impl UserArgument {
             Self::Email(email) => match find_by_email(api, tenant, email).await? {
                 Some(id) => Ok(id),
                 // An imported username can have the form of an email address. Nodes of version 0.3 refuse this request.
-                None => find_by_username(api, tenant, email.as_str()).await.map_err(|_| {
-                    CommandError::failed(format!("the tenant {tenant} has no user {}", email.as_str()))
-                }),
+                // A user with another email address is not the one who is meant.
+                None => match find_by_username(api, tenant, email.as_str()).await {
+                    Ok(user) if user.email.is_empty() => Ok(user.id),
+                    _ => Err(CommandError::failed(format!(
+                        "the tenant {tenant} has no user {}",
+                        email.as_str()
+                    ))),
+                },
             },
-            Self::Username(name) => find_by_username(api, tenant, name).await.map_err(|error| {
-                CommandError::from(error).while_doing(format!("cannot find the user {name}"))
-            }),
+            Self::Username(name) => {
+                find_by_username(api, tenant, name).await.map(|user| user.id).map_err(|error| {
+                    CommandError::from(error).while_doing(format!("cannot find the user {name}"))
+                })
+            }
         }
     }
 }
 
-async fn find_by_username(api: &ApiClient, tenant: &Slug, name: &str) -> Result<UserId, CallError> {
+async fn find_by_username(api: &ApiClient, tenant: &Slug, name: &str) -> Result<UserBody, CallError> {
     let query = UsernameQuery { username: name.to_owned() };
-    Ok(api.read(GetUserByUsername::call().tenant(tenant).query(&query)).await?.user.id)
+    Ok(api.read(GetUserByUsername::call().tenant(tenant).query(&query)).await?.user)
 }
 
 pub(super) async fn find_by_email(

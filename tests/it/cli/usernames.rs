@@ -14,10 +14,11 @@ async fn a_command_finds_a_user_by_username() {
         {"username": "Équipe"},
         {"username": "bob@old.example"},
         {"username": "ann@example.com"},
+        {"email": "eve@example.com", "username": "boss@example.com"},
     ]);
     let body = json!({"tenant_id": "acme", "users": users});
     let imported = world.ask("POST", "/v1/admin/users/import", &bearer, body).await.json();
-    assert_eq!(imported["created"], 4, "{imported}");
+    assert_eq!(imported["created"], 5, "{imported}");
     assert_eq!(world.sql("UPDATE users SET directory = 'corp' WHERE username = 'ann'").await, 1);
 
     let (url, _) = serve(world.router.clone(), &[]).await;
@@ -29,7 +30,12 @@ async fn a_command_finds_a_user_by_username() {
         assert_eq!(run.code, 0, "{name}: {}", run.err);
         assert_eq!(run.json()["user_id"], imported["results"][line]["id"], "{name}");
     }
-    for (name, tenant, code) in [("équipe", "acme", 0), ("equipe", "acme", 1), ("équipe", "local", 1)] {
+    for (name, tenant, code) in [
+        ("équipe", "acme", 0),
+        ("equipe", "acme", 1),
+        ("équipe", "local", 1),
+        ("boss@example.com", "acme", 1),
+    ] {
         let command = format!("hellojohn users sessions {name} --tenant {tenant}");
         let run = ran_with(&url, directory.path(), &command, &env).await;
         assert_eq!(run.code, code, "{name} in {tenant}: {}", run.err);
