@@ -88,3 +88,41 @@ for (const list of document.querySelectorAll(".table-list")) {
     if (target.scrollWidth > target.clientWidth) target.title = target.textContent ?? "";
   });
 }
+
+// A search, an order and a page each load a new document. The focus goes back to the table, not to the top.
+const FOCUS_KEY = "hj_table_focus";
+const tableLists = [...document.querySelectorAll(".table-list")];
+
+/** @param {Event} event */
+function rememberFocus({ type, target }) {
+  if (!(target instanceof Element)) return;
+  const [list, heading] = [target.closest(".table-list"), target.closest("th:has(a)")];
+  let selector = "";
+  if (type === "submit") selector = target.matches("[role=search]") ? "[role=search] [name=q], [role=search] > button" : "";
+  else if (heading) selector = "th[aria-sort] a";
+  else if (target.matches(".table-pages a")) selector = "tbody :is(a, input:not([type=hidden]))";
+  // A phone would open its keyboard over the results.
+  if (!list || !selector || matchMedia("(pointer: coarse)").matches) return;
+  try {
+    sessionStorage.setItem(FOCUS_KEY, JSON.stringify([location.pathname, tableLists.indexOf(list), selector]));
+  } catch {
+    // The browser refuses storage.
+  }
+}
+
+function restoreFocus() {
+  try {
+    const [path, at, selector] = JSON.parse(sessionStorage.getItem(FOCUS_KEY) ?? "[]");
+    sessionStorage.removeItem(FOCUS_KEY);
+    const control = path === location.pathname ? tableLists[at]?.querySelector(selector) : null;
+    if (control instanceof HTMLElement) control.focus();
+    if (control instanceof HTMLInputElement && control.type === "search") control.select();
+  } catch {
+    // The browser refuses storage.
+  }
+}
+
+for (const list of tableLists) {
+  for (const type of ["submit", "click"]) list.addEventListener(type, rememberFocus);
+}
+if (tableLists.length > 0) restoreFocus();

@@ -72,6 +72,7 @@ async fn all_matching_users_join_a_group_and_a_member_keeps_the_expiry() {
 
     let fields = root.fill_in(&list, &all).await;
     fields.says(200, "55 selected");
+    fields.says(200, " required autofocus");
     let refused = root.send_to(&list, &fields, &[("group", "finanse")]).await;
     refused.says(422, "did you mean finance");
     let question = root.send_to(&list, &refused, &[("group", "finance")]).await;
@@ -80,6 +81,7 @@ async fn all_matching_users_join_a_group_and_a_member_keeps_the_expiry() {
     {
         question.says(200, words);
     }
+    question.says(200, "tabindex=\"-1\" autofocus");
     assert_eq!(world.count(MEMBERS).await, 12);
 
     let done = root.send_to(&list, &question, &[]).await;

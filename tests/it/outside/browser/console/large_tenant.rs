@@ -49,5 +49,12 @@ async fn long_lists_with_long_names_fit_every_screen() {
         walk.judge(heading).await;
         walk.see(&format!("Total: {total}")).await;
     }
+    walk.open("/tenants/acme/people").await;
+    // Each of these loads a new document.
+    walk.click("Next page").await;
+    walk.watch_for("tbody :focus").await;
+    walk.fill("Email address, name", "alvarez").await;
+    walk.browser.enter().await;
+    walk.watch_for(".table-search :focus[value=alvarez]").await;
     assert_eq!(walk.looks.faults, [""; 0]);
 }
