@@ -75,7 +75,10 @@ async fn all_matching_users_join_a_group_and_a_member_keeps_the_expiry() {
     fields.says(200, " required autofocus");
     let refused = root.send_to(&list, &fields, &[("group", "finanse")]).await;
     refused.says(422, "did you mean finance");
+    let new = root.send_to(&list, &fields, &[("group", "audit"), ("new.audit", "group")]).await;
+    new.says(200, "You have just created the group audit.");
     let question = root.send_to(&list, &refused, &[("group", "finance")]).await;
+    assert!(!question.text().contains("just created"));
     for words in
         ["Affected: 43<", "<li>Ana Álvarez 13 (u13@sub.example)</li>", "Skipped: 12", "are permanent"]
     {
