@@ -45,6 +45,7 @@ pub(super) const SCRIPT: &str = scripts! {
     "local_time",
     "panels",
     "picker",
+    "progress",
     "../../http/pages/templates/table",
     "look",
     "search",
