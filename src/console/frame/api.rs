@@ -168,6 +168,7 @@ impl VisitParts {
         let (client, is_read) = (ClientInfo::of(&self.parts.extensions), method == Method::GET);
         if !is_read {
             self.check_write(body).await?;
+            self.seq_before_writes.get_or_init(|| self.app().control_plane.plane().view().audit().head().seq);
         }
         let mut request = Request::builder()
             .method(method)

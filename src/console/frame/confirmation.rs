@@ -10,6 +10,7 @@ use axum::http::header;
 use axum::response::Response;
 use hellojohn_api::operations::changes::{ListChanges, ShownChange};
 use hellojohn_control::audit::DocumentFate;
+use hellojohn_domain::control_plane::change_id::ChangeId;
 use hellojohn_domain::runtime::mutex::lock;
 use serde_json::json;
 use tokio::time::{Instant, timeout_at};
@@ -64,9 +65,13 @@ impl VisitParts {
             return Vec::new();
         }
         let Ok(page) = self.read(ListChanges::call().limit(NEWEST_CHANGES)).await else { return Vec::new() };
+        // A proxy can give many requests the same id.
+        let is_new = |id: ChangeId| self.seq_before_writes.get().is_some_and(|before| id.seq > *before);
         // The writes of an apply are changes of their own.
         let is_own = |change: &ShownChange| {
-            change.request_id == self.requester.request_id && change.action != "tenant.apply"
+            change.request_id == self.requester.request_id
+                && change.id.parse().is_ok_and(is_new)
+                && change.action != "tenant.apply"
         };
         page.items.into_iter().filter(is_own).collect()
     }

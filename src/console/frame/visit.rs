@@ -115,6 +115,8 @@ pub(crate) struct VisitParts {
     pub(crate) unknown_names: OnceLock<BTreeMap<String, UnknownName>>,
     /// The log index of a write in this request; 0 without one.
     pub(crate) written: AtomicU64,
+    /// The number of the control plane's last audit record before the first write of this request.
+    pub(super) seq_before_writes: OnceLock<u64>,
     /// What a write of this request would do to access, if the visitor must confirm that first.
     pub(crate) question: OnceLock<AccessQuestion>,
     /// Whether the visitor has done so.
@@ -174,6 +176,7 @@ pub(crate) async fn answer(
         summary: Mutex::default(),
         unknown_names: OnceLock::new(),
         written: AtomicU64::new(0),
+        seq_before_writes: OnceLock::new(),
         question: OnceLock::new(),
         is_confirmed: false,
     };

@@ -38,6 +38,18 @@ async fn a_confirmation_names_the_changed_fields_and_leads_to_their_revert() {
     world.end().await;
 }
 
+/// All requests of a test have the same id.
+#[tokio::test]
+async fn a_confirmation_leaves_out_earlier_changes_with_the_same_request_id() {
+    const WEB: &str = "/tenants/acme/applications/web";
+    let world = World::with_console().await;
+    let (mut root, _) = world.in_console("local", ROOT).await;
+    root.fill_in(WEB, &[("redirect_uris", "https://payroll.example/back")]).await;
+    let notice = notice_of(&root.fill_in(WEB, &[("name", "Payroll")]).await);
+    assert!(notice.starts_with("Your changes are saved: Name."), "{notice}");
+    world.end().await;
+}
+
 #[tokio::test]
 async fn a_confirmation_says_what_became_of_a_user() {
     let world = World::with_console().await;

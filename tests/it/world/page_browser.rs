@@ -126,11 +126,7 @@ impl PageBrowser<'_> {
         }
         let answer = match self.console.as_ref().filter(|_| url.as_str().starts_with(crate::console::CONSOLE))
         {
-            Some(console) => {
-                // The console finds the changes of a form by its request id, so each request needs its own.
-                request.headers_mut().remove("x-request-id");
-                send_unchecked(console, request).await
-            }
+            Some(console) => send_unchecked(console, request).await,
             None => self.world.send(request).await,
         };
         for set in answer.headers.get_all("set-cookie") {
