@@ -5,10 +5,10 @@
 use std::sync::Arc;
 
 use hellojohn_api::operations::clients::PutClient;
-use hellojohn_control::documents::{Client, ClientOrganizations, TenantApi};
+use hellojohn_control::documents::{Client, ClientOrganizations, IssuerMode, TenantApi};
 use hellojohn_control::{TenantEntry, field};
 use hellojohn_domain::login::first_factor::PASSWORD;
-use hellojohn_service::{Code, Error, WriteCondition};
+use hellojohn_service::{AdminRights, Code, Error, WriteCondition};
 use hellojohn_texts::fill;
 use serde_json::{Value, json};
 
@@ -27,6 +27,12 @@ fn key_clients<'a>(entry: &'a TenantEntry, api: &TenantApi) -> Vec<&'a Arc<Clien
     entry.clients.values().filter(|client| api.is_open_to(client) && has_keys(client)).collect()
 }
 
+/// Whether the admin API lets the visitor give a client another resource.
+fn may_add_resources(visit: &Visit, entry: &TenantEntry) -> bool {
+    entry.tenant.settings.issuer_mode != IssuerMode::Global
+        || matches!(visit.rights(), AdminRights::Installation)
+}
+
 /// The value `api_keys` of the template.
 pub(super) fn view_api_keys(visit: &Visit, entry: &TenantEntry, api: &TenantApi) -> Value {
     let rows = key_clients(entry, api).into_iter().map(|client| {
@@ -40,6 +46,7 @@ pub(super) fn view_api_keys(visit: &Visit, entry: &TenantEntry, api: &TenantApi)
     });
     json!({
         "clients": rows.collect::<Vec<_>>(),
+        "may_add": may_add_resources(visit, entry),
         "proposed_days": PROPOSED_DAYS,
         "offers": providers_of_new_application(visit, entry),
         "asks_organizations": asks_exclusion(visit, &entry.tenant.settings),

@@ -77,3 +77,16 @@ async fn api_keys_are_switched_on_and_off_at_the_page_of_their_api() {
     root.visit(&ann_page).await.says(200, "Nightly");
     world.end().await;
 }
+
+#[tokio::test]
+async fn with_the_global_issuer_a_tenants_administrator_learns_who_switches_keys_on() {
+    let world = World::with_console().await;
+    let api = json!({"resource": "https://orders.example", "everybody": true});
+    world.set(json!({"apis": {"orders": api}, "issuerMode": "global"})).await;
+    world.holder_of("sys:tenant-admin").await;
+    let (mut ann, _) = world.in_console("acme", "sys.tenant-admin@example.com").await;
+    let page = ann.visit("/tenants/acme/apis/orders").await;
+    assert!(!page.text().contains("keys_on"));
+    page.says(200, "ask an installation administrator");
+    world.end().await;
+}
