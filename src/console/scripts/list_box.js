@@ -17,6 +17,7 @@ function listBox(input, list, owner) {
   let active;
   /** @type {AbortController | undefined} */
   let loading;
+  let hasMoved = false;
 
   const notes = document.createElement("span");
   notes.className = "for-readers";
@@ -43,6 +44,7 @@ function listBox(input, list, owner) {
   /** @param {Element[]} content */
   function show(content) {
     loading = undefined;
+    hasMoved = false;
     list.replaceChildren(...content);
     list.hidden = content.length === 0;
     list.scrollTop = 0;
@@ -75,7 +77,11 @@ function listBox(input, list, owner) {
   function move(step) {
     const all = options();
     const from = active ? all.indexOf(active) : Math.min(-step, 0);
-    activate(all.at((from + step) % all.length));
+    const next = all.at((from + step) % all.length);
+    // Many type, press Down and then Enter without looking. That must take the only match, and not create a name.
+    const staysOnMatch = active && !hasMoved && step === 1 && next?.hasAttribute("data-new");
+    hasMoved = true;
+    if (!staysOnMatch) activate(next);
     active?.scrollIntoView({ block: "nearest" });
   }
 
