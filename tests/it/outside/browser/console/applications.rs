@@ -1,6 +1,7 @@
 //! Tasks on an application.
 
 use super::walk::{ConsoleWalk, ROOT};
+use crate::harness::browser::ENTER;
 use crate::outside::browser::CHALLENGE;
 
 /// Begins a login as Grafana at this URL would.
@@ -72,7 +73,10 @@ pub(super) async fn limit_to_a_group(walk: &mut ConsoleWalk<'_>) {
     walk.click("Grafana").await;
     walk.click("Access").await;
     walk.toggle("Only these groups or roles").await;
-    walk.pick("Groups and roles", "dev", "developers").await;
+    // Down and Enter, without looking, take the match and create no group "dev".
+    walk.fill("Groups and roles", "dev").await;
+    walk.watch_for("[role=option][data-value]").await;
+    walk.browser.press(&format!("\u{E015}{ENTER}")).await;
     walk.click("Save").await;
     walk.judge("Check who gets in").await;
     walk.click("Make the change").await;
