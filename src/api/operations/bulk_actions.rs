@@ -75,6 +75,7 @@ pub enum BulkActionName {
 #[serde(deny_unknown_fields)]
 #[schemars(extend("x-minimal" = ["ids"]))]
 #[schemars(extend("x-exclusive" = ["ids", "filter"]))]
+#[expect(clippy::struct_excessive_bools, reason = "each is a field of the request")]
 pub struct NewBulkAction {
     pub action: BulkActionName,
     #[schemars(length(max = 1000))]
@@ -105,6 +106,9 @@ pub struct NewBulkAction {
     /// Changes nothing. The response has the number of users, and those among the first 1,000 who would be skipped.
     #[serde(default)]
     pub dry_run: bool,
+    /// For a dry run of `add_to_group`: the group need not exist, because you will create it before the action.
+    #[serde(default)]
+    pub new_group: bool,
     /// The `total` that you have seen. Any other number of users is refused (`count_changed`).
     pub expected: Option<u64>,
 }
@@ -124,6 +128,7 @@ impl NewBulkAction {
             organization: None,
             by_email: false,
             dry_run: false,
+            new_group: false,
             expected: None,
         }
     }

@@ -81,12 +81,29 @@ async fn act_on_group(visit: &Visit, table: &ListTable, mut request: NewBulkActi
     if request.action != BulkActionName::RemoveFromGroup && !request.permanent {
         request.until = read_expiry(visit, "until")?;
     }
-    // The question counts with the group, so a new one is made before it.
     let new = Box::pin(visit.check_names(NameKind::Group, &[("group", group)])).await?;
-    if request.action == BulkActionName::AddToGroup {
+    request.new_group = request.action == BulkActionName::AddToGroup && !new.is_empty();
+    if request.new_group && !needs_question(table, &request) {
+        // A refused action must leave no group behind.
+        request.dry_run = true;
+        let trial = StartBulkAction::call().tenant(&visit.slug).body(&request);
+        visit.read(trial).await.map_err(explain_changed_count)?;
         Box::pin(visit.create_groups(&new)).await?;
+        request.new_group = false;
     }
     ask_or_start(visit, table, request, "").await
+}
+
+fn takes_away(action: BulkActionName) -> bool {
+    matches!(
+        action,
+        BulkActionName::Disable | BulkActionName::RemoveFromGroup | BulkActionName::RemoveFromOrganization
+    )
+}
+
+fn needs_question(table: &ListTable, request: &NewBulkAction) -> bool {
+    let is_for_one = request.ids.as_ref().is_some_and(|ids| ids.len() == 1);
+    !table.is_confirmed() && (takes_away(request.action) || !is_for_one)
 }
 
 /// Shows the question, or starts the action and returns to the table. `request` has its users, and `note` ends the question.
@@ -96,12 +113,7 @@ pub(crate) async fn ask_or_start(
     mut request: NewBulkAction,
     note: &str,
 ) -> Shown {
-    let takes_away = matches!(
-        request.action,
-        BulkActionName::Disable | BulkActionName::RemoveFromGroup | BulkActionName::RemoveFromOrganization
-    );
-    let is_for_one = request.ids.as_ref().is_some_and(|ids| ids.len() == 1);
-    request.dry_run = !table.is_confirmed() && (takes_away || !is_for_one);
+    request.dry_run = needs_question(table, &request);
     // Only a read waits until this node has a group that the visitor has just made.
     visit.tenant_entry().await?;
     let call = StartBulkAction::call().tenant(&visit.slug).body(&request);
@@ -115,7 +127,8 @@ pub(crate) async fn ask_or_start(
         "asked": table.question(&name_changed_users(&action), action.total.saturating_sub(skipped)),
         "action": action,
         "until": request.until,
-        "takes_away": takes_away,
+        "takes_away": takes_away(request.action),
+        "is_new_group": request.new_group,
         "note": note,
     });
     visit.show("user_action_question", values)
@@ -152,9 +165,13 @@ pub(crate) async fn read_outcome(visit: &Visit) -> Result<Value, ApiProblem> {
 }
 
 /// Whether this call starts an action that locks users out, changes their origin, or reaches beyond the rows of one page.
-pub(crate) fn needs_recent_login(_: &VisitParts, body: &Value) -> bool {
-    body["dry_run"] == false
-        && (matches!(body["action"].as_str(), Some("disable" | "set_origin")) || body["expected"].is_number())
+pub(crate) fn needs_recent_login(visit: &VisitParts, body: &Value) -> bool {
+    // The login comes before the action's new group, because the visitor can still give up there.
+    let is_group_for_all =
+        visit.value(BULK) == "add_to_group" && visit.value("all") == "1" && *body == json!({});
+    let is_weighty =
+        matches!(body["action"].as_str(), Some("disable" | "set_origin")) || body["expected"].is_number();
+    is_group_for_all || (body["dry_run"] == false && is_weighty)
 }
 
 #[cfg(test)]

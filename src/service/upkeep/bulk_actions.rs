@@ -21,6 +21,7 @@ use super::UpkeepService;
 use super::bulk_changes::LONGEST;
 use super::bulk_starter::starter_of;
 use super::bulk_steps::BulkStep;
+use crate::accounts::expiry::check_expiry;
 use crate::audit::{AdminAction, AdminEvent, Administrator};
 use crate::roles::chosen_expiry;
 use crate::{AdminRights, Code, Error, Result};
@@ -104,7 +105,11 @@ impl UpkeepService {
         check_fields_apply(request)?;
         let change = self.read_change(by, tenant, request).await?;
         let step = BulkStep { services: self.find_user_services()?, by, entry: &entry, change: &change };
-        step.check_possible(self).await?;
+        if request.new_group {
+            check_expiry(&self.plane.view(), "until", request.until, self.plane.now())?;
+        } else {
+            step.check_possible(self).await?;
+        }
         let mut users = match (&request.ids, query) {
             (Some(ids), None) if ids.len() <= MAX_BULK_IDS => ids.clone(),
             (Some(_), None) => {
@@ -236,6 +241,7 @@ fn check_fields_apply(request: &NewBulkAction) -> Result<()> {
         ("group", request.group.is_some(), matches!(action, AddToGroup | RemoveFromGroup | SetExpiry)),
         ("until", request.until.is_some(), matches!(action, AddToGroup | SetExpiry)),
         ("permanent", request.permanent, action == SetExpiry),
+        ("new_group", request.new_group, action == AddToGroup && request.dry_run),
         ("origin", request.origin.is_some(), action == SetOrigin),
         ("client_id", request.client_id.is_some(), action == Invite),
         ("organization", request.organization.is_some(), action == RemoveFromOrganization),

@@ -75,10 +75,8 @@ async fn all_matching_users_join_a_group_and_a_member_keeps_the_expiry() {
     fields.says(200, " required autofocus");
     let refused = root.send_to(&list, &fields, &[("group", "finanse")]).await;
     refused.says(422, "did you mean finance");
-    let new = root.send_to(&list, &fields, &[("group", "audit"), ("new.audit", "group")]).await;
-    new.says(200, "You have just created the group audit.");
     let question = root.send_to(&list, &refused, &[("group", "finance")]).await;
-    assert!(!question.text().contains("just created"));
+    assert!(!question.text().contains("also creates"));
     for words in
         ["Affected: 43<", "<li>Ana Álvarez 13 (u13@sub.example)</li>", "Skipped: 12", "are permanent"]
     {
@@ -98,6 +96,32 @@ async fn all_matching_users_join_a_group_and_a_member_keeps_the_expiry() {
     }
     root.open(done.url.as_str()).await.says(200, "Changed: 43");
     assert_eq!((world.count(MEMBERS).await, world.count(EXPIRING).await), (55, 12));
+    world.end().await;
+}
+
+#[tokio::test]
+async fn a_new_group_is_created_only_when_its_action_starts() {
+    let world = World::with_console().await;
+    add_sixty_users(&world).await;
+    let (mut root, _) = world.in_console("local", ROOT).await;
+    let has_group =
+        async || world.get("/v1/admin/tenants/acme/groups/finance", &world.root()).await.status == 200;
+    let list = format!("{USERS}?q=%40sub.example.org");
+    let chosen = [("bulk", "add_to_group"), ("all", "1"), ("group", "finance"), ("new.finance", "group")];
+    let question = root.fill_in(&list, &chosen).await;
+    for words in ["This also creates the group finance.", "Affected: 5<", "(u56@sub.example.org)"] {
+        question.says(200, words);
+    }
+    root.send_to(&list, &question, &[("total", "4")]).await.says(400, "the list has changed");
+    world.clock.advance(Duration::from_secs(11 * 60));
+    let login = root.send_to(&list, &question, &[]).await;
+    login.asks_for_login();
+    assert!(!has_group().await);
+
+    let kept = root.log_in_at(&login, ROOT).await;
+    root.send_to(&list, &kept, &[]).await.says(200, "Changed: 5");
+    assert!(has_group().await);
+    assert_eq!(world.count(MEMBERS).await, 5);
     world.end().await;
 }
 
