@@ -2,10 +2,10 @@
 
 use axum::http::StatusCode;
 use hellojohn_api::operations::users::GetUser;
-use hellojohn_control::Slug;
+use hellojohn_control::{Slug, Timestamp};
 use hellojohn_domain::search_text::{SearchWords, fold};
 use hellojohn_service::{AdminTask, Code, Error};
-use hellojohn_texts::text;
+use hellojohn_texts::{Language, text};
 use serde::Serialize;
 use uuid::Uuid;
 
@@ -28,14 +28,29 @@ const TABLES: [(&str, NameKind); 6] = [
     ("scopes", NameKind::Scope),
 ];
 
-/// Pages without an entry in the side bar: the name of the title, the icon, the needed right, and the URL.
-const MORE_PAGES: [(&str, &str, AdminTask, &str); 5] = [
+/// Tasks and lists without an entry in the side bar: the name of the title, the icon, the needed right, and the URL.
+const MORE_PAGES: [(&str, &str, AdminTask, &str); 8] = [
     ("users_invite", "users", AdminTask::ManageUsers, "/tenants/{slug}/invite"),
     ("import", "users", AdminTask::ManageUsers, "/tenants/{slug}/import"),
+    ("users_administrators", "users", AdminTask::FindUsers, "/tenants/{slug}/people?tab=administrators"),
+    ("search_inactive", "users", AdminTask::FindUsers, "/tenants/{slug}/people?inactive_since={day}"),
     ("connect", "applications", AdminTask::Manage, "/tenants/{slug}/connect"),
+    ("allowed_review", "applications", AdminTask::Read, "/tenants/{slug}/access-review"),
     ("app_exceptions", "applications", AdminTask::Read, "/tenants/{slug}/exceptions"),
     ("changes", "changes", AdminTask::Read, "/changes?tenant_id={slug}"),
 ];
+
+/// The titles of those pages that other words find too, with the text that has these words.
+const OTHER_WORDS: [(&str, &str); 5] = [
+    ("users_invite", "console_search_words_invite"),
+    ("import", "console_search_words_import"),
+    ("users_administrators", "console_search_words_administrators"),
+    ("search_inactive", "console_search_words_inactive"),
+    ("allowed_review", "console_search_words_review"),
+];
+
+/// The days that the text `console_search_inactive` names.
+const INACTIVE_DAYS: i64 = 90;
 
 #[derive(Default, Serialize)]
 pub(super) struct SearchResults {
@@ -175,12 +190,24 @@ impl<'a> SearchArea<'a> {
             .links()
             .map(|(name, url)| link(&format!("nav_{name}"), name, url.to_owned()))
             .collect();
+        links.retain(|link| words.matches(&[link.label.as_str()]));
+        let calendar = self.visit.calendar();
+        let since = Timestamp::from_secs(calendar.now.secs() - INACTIVE_DAYS * 24 * 60 * 60);
+        let [day, _] = calendar.zone.write_day_and_time(since);
         for (title, icon, task, url) in MORE_PAGES {
-            if self.visit.rights().may(task) {
-                links.push(link(title, icon, url.replace("{slug}", self.tenant.as_str())));
+            let other = OTHER_WORDS.iter().find(|(own, _)| *own == title).map_or("", |(_, name)| *name);
+            // The manual is in English, so its words work in every language.
+            let is_found = [language, Language::ENGLISH].into_iter().any(|language| {
+                words.matches(&[text(language, &format!("console_{title}")), text(language, other)])
+            });
+            if is_found && self.visit.rights().may(task) {
+                links.push(link(
+                    title,
+                    icon,
+                    url.replace("{slug}", self.tenant.as_str()).replace("{day}", &day),
+                ));
             }
         }
-        links.retain(|link| words.matches(&[link.label.as_str()]));
         self.without_table("pages", links, typed)
     }
 

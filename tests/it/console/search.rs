@@ -132,6 +132,32 @@ async fn each_role_finds_only_what_it_may_open() {
 }
 
 #[tokio::test]
+async fn tasks_and_lists_are_found_by_their_usual_words() {
+    let world = World::with_console().await;
+    world.holder_of(SUPPORT).await;
+    let (mut root, home) = world.in_console("local", ROOT).await;
+    let (mut support, support_home) = world.in_console("acme", "sys.tenant-support@example.com").await;
+    for (text, page, is_for_support) in [
+        ("dormant accounts", "people?inactive_since=20", true),
+        ("inactive", "people?inactive_since=20", true),
+        ("administrators", "people?tab=administrators", true),
+        ("access review", "access-review", false),
+        ("import users", "import", false),
+        ("invitation", "invite", false),
+    ] {
+        let start = format!("/tenants/acme/{page}");
+        let find = |options: &VisitedPage| {
+            values_of(options, "data-url").into_iter().find(|url| url.starts_with(&start))
+        };
+        let url = find(&root.send_to(OPTIONS, &home, &[("q", text)]).await).expect(text);
+        assert_eq!(root.visit(&url).await.answer.status, 200, "{url}");
+        let offered = find(&support.send_to(OPTIONS, &support_home, &[("q", text)]).await);
+        assert_eq!(offered.is_some(), is_for_support, "{text}");
+    }
+    world.end().await;
+}
+
+#[tokio::test]
 async fn show_all_leads_to_the_table_with_that_search() {
     let world = World::with_console().await;
     for n in 1..=9 {
