@@ -14,6 +14,17 @@ use crate::factors::SecondFactorProof;
 
 pub(crate) struct RecoveryCodeKind;
 
+impl RecoveryCodeKind {
+    /// Whether each of these codes, which were made a short time ago, still works. It uses none of them up.
+    pub(crate) async fn are_unused(account: &mut FactorAccount<'_>, texts: &[&str]) -> Result<bool> {
+        let FactorAccount { parts, work, tenant, user, .. } = account;
+        let codes = texts.iter().filter_map(|text| text.parse::<RecoveryCode>().ok());
+        let hashes: Vec<_> =
+            codes.flat_map(|code| code.hashes(&parts.hasher, &tenant.slug, user.id)).collect();
+        Ok(work.recovery_codes().count_among(user.id, &hashes).await? == texts.len())
+    }
+}
+
 impl SecondFactor for RecoveryCodeKind {
     const NAME: &'static str = "recovery_code";
     // RFC 8176 has no name for a recovery code.

@@ -72,6 +72,20 @@ impl OwnAccountService {
         })
     }
 
+    /// Whether all of these new recovery codes of the caller still work. No rate limit applies, so pass no typed code.
+    ///
+    /// # Errors
+    /// `invalid_token`, `storage_unavailable`.
+    pub async fn has_recovery_codes(&self, principal: &Principal, codes: &[&str]) -> Result<bool> {
+        let (token_user, mut work) = self.begin(principal).await?;
+        let entry = self.0.plane.view().tenant(&token_user.tenant).cloned().ok_or(Code::InvalidToken)?;
+        let user = work.users().find_by_id(token_user.user).await?.ok_or(Code::InvalidToken)?;
+        let mut account = self.0.factors.of_account(&mut work, &entry.tenant, &user).await?;
+        let are_unused = RecoveryCodeKind::are_unused(&mut account, codes).await?;
+        work.rollback();
+        Ok(are_unused)
+    }
+
     /// Creates a secret that waits for its first code, in place of one that still waits. The active secret stays in use until then.
     ///
     /// # Errors

@@ -214,6 +214,22 @@ async fn recovery_codes_stay_until_they_are_saved() {
 }
 
 #[tokio::test]
+async fn replaced_recovery_codes_are_not_shown_again() {
+    let settings = json!({"passkeys": {}, "logins": {"requireMfa": true}});
+    let mailing = Box::pin(Mailing::with_ways(settings)).await;
+    let (world, mut ann) = (&mailing.world, mailing.world.visitor());
+    let (_, choices) = log_in(&mut ann, &ASK).await;
+    let shown = ann.submit(&choices, &[("passkey", &SoftPasskey::new(1).create(&choices))]).await;
+    world.clock.advance(Duration::from_secs(31));
+    // As if another browser had made as many new ones.
+    assert_eq!(world.sql("UPDATE recovery_codes SET code_hash = sha256(code_hash)").await, 10);
+    let again = ann.reload(&shown).await;
+    again.shows(200, LOGGED_IN);
+    assert!(!again.text().contains(&codes(&shown)[0]));
+    mailing.end().await;
+}
+
+#[tokio::test]
 async fn going_back_to_the_consent_sends_the_application_nothing() {
     let world = World::with_apps().await;
     world.register("acme", ANN).await;

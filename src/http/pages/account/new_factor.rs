@@ -82,18 +82,16 @@ pub(super) fn show_new_codes(
     page.keep(KeptValue::RecoveryCodes, SecretString::from(codes.join("\n")).expose(), shown)
 }
 
-/// The page with the codes that this browser has got, until the user has saved them, used one or turned MFA off.
+/// The page with the codes that this browser has got, until the user has saved them, used one, replaced them or turned MFA off.
 pub(super) async fn show_unsaved_codes(
     account: &OwnAccountService,
     page: &AccountPage,
     name: &str,
 ) -> Result<Option<Response>> {
     let Some(kept) = page.read_kept(KeptValue::RecoveryCodes) else { return Ok(None) };
-    let left = Box::pin(account.mfa_status(&page.principal())).await?.recovery_codes_left;
     let codes: Vec<&str> = kept.expose().lines().collect();
-    (usize::try_from(left) == Ok(codes.len()))
-        .then(|| page.show(name, codes_values(page, name, &codes)))
-        .transpose()
+    let are_valid = Box::pin(account.has_recovery_codes(&page.principal(), &codes)).await?;
+    are_valid.then(|| page.show(name, codes_values(page, name, &codes))).transpose()
 }
 
 /// The values of `recovery_codes.html`, with a file that needs no request.

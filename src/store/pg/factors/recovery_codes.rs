@@ -17,6 +17,9 @@ const USE: &str = "DELETE FROM recovery_codes WHERE tenant = $1 AND user_id = $2
 
 const COUNT: &str = "SELECT count(*) FROM recovery_codes WHERE tenant = $1 AND user_id = $2";
 
+const COUNT_AMONG: &str =
+    "SELECT count(*) FROM recovery_codes WHERE tenant = $1 AND user_id = $2 AND code_hash = ANY($3::bytea[])";
+
 const DELETE: &str = "DELETE FROM recovery_codes WHERE tenant = $1 AND user_id = $2";
 
 impl RecoveryCodes<'_> {
@@ -42,6 +45,15 @@ impl RecoveryCodes<'_> {
         let count: i64 =
             statement!(self.0, "recovery_codes.count", sqlx::query_scalar(COUNT), [user.0], fetch_one)?;
         Ok(u32::try_from(count).unwrap_or(u32::MAX))
+    }
+
+    /// How many of the account's codes have one of these hashes.
+    pub async fn count_among(&mut self, user: UserId, hashes: &[[u8; 32]]) -> Result<usize, StoreError> {
+        let (connection, tenant, call) = self.0.call("recovery_codes.count_among")?;
+        let hashes: Vec<&[u8]> = hashes.iter().map(<[u8; 32]>::as_slice).collect();
+        let query = sqlx::query_scalar::<_, i64>(COUNT_AMONG).bind(tenant.as_str()).bind(user.0).bind(hashes);
+        let count = call.run(query.fetch_one(connection)).await?;
+        Ok(usize::try_from(count).unwrap_or(usize::MAX))
     }
 
     /// Removes all codes of an account.
