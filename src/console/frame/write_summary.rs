@@ -16,7 +16,7 @@ use hellojohn_api::operations::organizations::{
 };
 use hellojohn_api::operations::rbac::{ChangeUserRoles, RoleChange, RoleExpiryChange, SetUserRoleExpiry};
 use hellojohn_api::operations::tenants::PutTenant;
-use hellojohn_api::operations::users::{EditUser, GetUser};
+use hellojohn_api::operations::users::{EditUser, GetUser, InviteUser};
 use hellojohn_api::{Operation as _, UntypedCall};
 use hellojohn_control::Timestamp;
 use hellojohn_control::documents::Tenant;
@@ -109,8 +109,14 @@ impl VisitParts {
             return summary;
         }
         if let Some(id) = path_value(call, "{user_id}") {
-            let user = self.name_user(&id).await;
-            self.describe_write_of_user(&mut summary, call, user);
+            if call.is_of(InviteUser::SPEC) {
+                // The email address says where the link goes.
+                let found = self.read(GetUser::call(id.as_str()).tenant(&self.slug)).await;
+                summary.add_name(found.map_or(id, |found| found.user.label()));
+            } else {
+                let user = self.name_user(&id).await;
+                self.describe_write_of_user(&mut summary, call, user);
+            }
         } else if call.is_of(ChangeGroupMembers::SPEC) {
             let GroupMemberChange { add, remove, until, .. } = from_value(&call.body).unwrap_or_default();
             let group = path_value(call, "{name}").unwrap_or_default();

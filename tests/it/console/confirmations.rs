@@ -2,9 +2,11 @@
 
 use serde_json::json;
 
-use super::ROOT;
-use crate::world::World;
+use super::{CONSOLE, ROOT};
+use crate::roles::tenant_roles::SUPPORT;
+use crate::world::mailing::Mailing;
 use crate::world::page_browser::VisitedPage;
+use crate::world::{ISSUER, World};
 
 /// The content of the page's confirmation.
 fn notice_of(page: &VisitedPage) -> String {
@@ -48,6 +50,24 @@ async fn a_confirmation_leaves_out_earlier_changes_with_the_same_request_id() {
     let notice = notice_of(&root.fill_in(WEB, &[("name", "Payroll")]).await);
     assert!(notice.starts_with("Your changes are saved: Name."), "{notice}");
     world.end().await;
+}
+
+#[tokio::test]
+async fn a_confirmation_says_which_email_goes_to_whom() {
+    let mailing = Mailing::with(&[("SERVER_PUBLIC_URL", ISSUER), ("CONSOLE_PUBLIC_URL", CONSOLE)]).await;
+    let world = &mailing.world;
+    world.holder_of(SUPPORT).await;
+    let user = json!({"tenant_id": "acme", "email": "cy@example.com", "given_name": "Cy"});
+    let made = world.ask("POST", "/v1/admin/users", &world.root(), user).await.json();
+    let step = format!("/tenants/acme/do/invite?of={}", made["user"]["id"].as_str().unwrap());
+    let (mut support, _) = world.in_console("acme", "sys.tenant-support@example.com").await;
+    let notice = notice_of(&support.fill_in(&step, &[]).await);
+    assert!(
+        notice.starts_with("<strong>cy@example.com:</strong> The email with a link to choose"),
+        "{notice}"
+    );
+    drop(support);
+    mailing.end().await;
 }
 
 #[tokio::test]
