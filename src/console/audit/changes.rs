@@ -138,6 +138,19 @@ pub(crate) fn label_of_change(language: Language, action: &str, path: &str) -> S
     label.unwrap_or_else(|| path.trim_start_matches("settings.").to_owned())
 }
 
+/// The labels for a changed field. The first entry of a map, such as an API, is recorded as a change of the whole map.
+pub(crate) fn label_changed_field(language: Language, action: &str, field: &ShownMember) -> Vec<String> {
+    let path = field.member.as_str();
+    match (&field.before, &field.after) {
+        (Value::Null, Value::Object(entries)) | (Value::Object(entries), Value::Null)
+            if !entries.is_empty() && fields_of_entry(path).is_some() =>
+        {
+            entries.keys().map(|name| label_of_change(language, action, &format!("{path}.{name}"))).collect()
+        }
+        _ => vec![label_of_change(language, action, path)],
+    }
+}
+
 /// The labels of the document that an action writes.
 struct ChangeLabels<'a> {
     language: Language,

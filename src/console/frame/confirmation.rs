@@ -18,7 +18,7 @@ use url::form_urlencoded;
 
 use super::visit::{Cookie, VisitParts, with_query};
 use super::write_summary::WriteSummary;
-use crate::audit::changes::label_of_change;
+use crate::audit::changes::label_changed_field;
 
 /// The `done` whose text takes the changed fields.
 const SAVED: &str = "saved";
@@ -80,7 +80,9 @@ impl VisitParts {
         match (change.document, &change.target) {
             (Some(DocumentFate::Changed), target) if wants_fields || target.is_none() => {
                 for field in &change.members {
-                    summary.add_name(label_of_change(self.requester.language, &change.action, &field.member));
+                    for label in label_changed_field(self.requester.language, &change.action, field) {
+                        summary.add_name(label);
+                    }
                 }
             }
             (_, Some(target)) => summary.add_name(target.clone()),

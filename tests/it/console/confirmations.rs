@@ -71,6 +71,19 @@ async fn a_confirmation_says_which_email_goes_to_whom() {
 }
 
 #[tokio::test]
+async fn a_confirmation_names_the_first_api_and_the_first_attribute() {
+    let world = World::with_console().await;
+    let (mut root, _) = world.in_console("local", ROOT).await;
+    let api = [("name", "wiki"), ("resource", "https://wiki.example")];
+    let notice = notice_of(&root.fill_in("/tenants/acme/apis/_new", &api).await);
+    assert!(notice.contains("APIs › wiki"), "{notice}");
+    let attribute = [("name", "floor"), ("label", "Storey")];
+    let notice = notice_of(&root.fill_in("/tenants/acme/attributes/_new", &attribute).await);
+    assert!(notice.contains("Attributes › floor"), "{notice}");
+    world.end().await;
+}
+
+#[tokio::test]
 async fn a_confirmation_says_what_became_of_a_user() {
     let world = World::with_console().await;
     world.set(json!({"groups": {"finance": {}}})).await;
