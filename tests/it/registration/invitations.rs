@@ -164,7 +164,9 @@ async fn an_invited_user_without_a_name_is_asked_for_one() {
             ("new_password", password),
         ]
     };
-    ada.submit(&page, &fields("Ada\tAugusta", "quartz lantern meadow")).await.shows(400, FIELD);
+    let refused = ada.submit(&page, &fields("Ada\tAugusta", "quartz lantern meadow")).await;
+    refused.shows(400, FIELD);
+    refused.shows(400, "no control characters");
     // A refused password does not lose the name, and the link replaces no name.
     ada.submit(&page, &fields("Ada", "short")).await;
     assert!(!ada.open(&format!("/reset?token={token}")).await.text().contains(FIELD));
