@@ -72,10 +72,12 @@ async fn names_are_found_as_they_are_heard_and_the_results_have_a_url() {
     let world = World::with_console().await;
     add_user(&world, "u1@corp.example", "José", "Álvarez").await;
     add_user(&world, "u2@corp.example", "Anke", "van der Berg").await;
+    add_user(&world, "u4@corp.example", "Gabriel", "García Márquez").await;
     add_user(&world, "u3@sub.example", "太郎", "山田").await;
     let (mut root, home) = world.in_console("local", ROOT).await;
     for (text, words) in [
         ("alvarez jose", "u1@corp.example"),
+        ("Márquez", "u4@corp.example"),
         ("Berg", "u2@corp.example"),
         ("山田太郎", "u3@sub.example"),
         ("@sub.example", "u3@sub.example"),

@@ -93,6 +93,9 @@ async fn an_owner_reads_members_in_one_order_over_all_pages_and_finds_no_usernam
     for number in 10..59 {
         page.shows(200, &format!("m{number}@c.example"));
     }
+    assert!(
+        !browser.open(&format!("{PAGE}&organization=globex&q=hidden")).await.text().contains("@c.example")
+    );
     drop(browser);
     mailing.end().await;
 }

@@ -27,6 +27,9 @@ async fn the_settings_of_a_web_application_open_with_at_most_15_fields() {
         let fields =
             [("client_id", client_id.as_str()), ("url", "https://app.example"), ("who", "everybody")];
         root.fill_in(&format!("/tenants/acme/connect/{kind}"), &fields).await.says(200, "is registered");
+        let client =
+            world.get(&format!("/v1/admin/tenants/acme/clients/{client_id}"), &world.root()).await.json();
+        assert_eq!(client["client_type"], "confidential", "{kind}");
         let text = root.visit(&format!("{APPLICATIONS}/{client_id}")).await.text();
         let main = text.split_once("<main").unwrap().1.split_once("</main>").unwrap().0;
         let count = |tag: &str| main.matches(tag).count();

@@ -31,6 +31,15 @@ async fn add_twelve_to_finance(world: &World) {
     world.sql(grant).await;
 }
 
+async fn finish_actions(world: &World) {
+    for _ in 0..55 {
+        if world.sql("UPDATE bulk_changes SET due_at = now() WHERE due_at IS NOT NULL").await == 0 {
+            break;
+        }
+        Box::pin(world.services.upkeep.continue_bulk_changes()).await.unwrap();
+    }
+}
+
 #[tokio::test]
 async fn users_are_searched_sorted_counted_and_downloaded() {
     let world = World::with_console().await;
@@ -88,12 +97,7 @@ async fn all_matching_users_join_a_group_and_a_member_keeps_the_expiry() {
     let done = root.send_to(&list, &question, &[]).await;
     assert!(done.url.query().unwrap().starts_with("q=%40sub.example&sort=email_asc&"), "{}", done.url);
     // A busy machine can leave a part to the job.
-    for _ in 0..55 {
-        if world.sql("UPDATE bulk_changes SET due_at = now() WHERE due_at IS NOT NULL").await == 0 {
-            break;
-        }
-        Box::pin(world.services.upkeep.continue_bulk_changes()).await.unwrap();
-    }
+    finish_actions(&world).await;
     root.open(done.url.as_str()).await.says(200, "Changed: 43");
     assert_eq!((world.count(MEMBERS).await, world.count(EXPIRING).await), (55, 12));
     world.end().await;
@@ -122,6 +126,29 @@ async fn a_new_group_is_created_only_when_its_action_starts() {
     root.send_to(&list, &kept, &[]).await.says(200, "Changed: 5");
     assert!(has_group().await);
     assert_eq!(world.count(MEMBERS).await, 5);
+    world.end().await;
+}
+
+#[tokio::test]
+async fn an_action_that_outlasts_its_request_shows_its_progress_until_it_ends() {
+    let world = World::with_console().await;
+    add_sixty_users(&world).await;
+    let (mut root, _) = world.in_console("local", ROOT).await;
+    // A failure at one user leaves the rest to the job, as a lack of time does.
+    let block = "ALTER TABLE users ADD CONSTRAINT refusal CHECK (email <> 'u58@sub.example.org' OR status = 'active')";
+    world.sql(block).await;
+    let list = format!("{USERS}?q=%40sub.example.org");
+    let question = root.fill_in(&list, &[("bulk", "disable"), ("all", "1")]).await;
+    let running = root.send_to(&list, &question, &[]).await;
+    for words in ["max=\"5\"></progress>", "It continues in the background.", "Total: 5<"] {
+        running.says(200, words);
+    }
+
+    world.sql("ALTER TABLE users DROP CONSTRAINT refusal").await;
+    finish_actions(&world).await;
+    let ended = root.open(running.url.as_str()).await;
+    ended.says(200, "Changed: 5");
+    assert!(!ended.text().contains("<progress"));
     world.end().await;
 }
 
