@@ -79,11 +79,6 @@ const PLACES: &[FieldPlace] = &[
     ("settings", "app_service", &[("admin_role", &[OwnTokens]), ("service_roles", &[OwnTokens])]),
     (
         "settings",
-        "kind_agent",
-        &[("metadata_url", &[Agent, Native]), ("open_registration", &[Agent, Native])],
-    ),
-    (
-        "settings",
         "app_proxy",
         &[
             ("proxy.origins", &[Proxy]),
@@ -123,6 +118,11 @@ const PLACES: &[FieldPlace] = &[
             ("policy_uri", &[OAuthWithUsers]),
             ("tos_uri", &[OAuthWithUsers]),
         ],
+    ),
+    (
+        "settings",
+        "kind_agent",
+        &[("metadata_url", &[Agent, Native]), ("open_registration", &[Agent, Native])],
     ),
     (
         "login",

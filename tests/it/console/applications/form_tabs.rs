@@ -69,6 +69,8 @@ async fn an_application_shows_the_fields_of_its_kind_and_those_that_are_set() {
         assert!(fields.contains(own) && !fields.contains(foreign), "{name}: {fields:?}");
     }
     root.visit(APPLICATIONS).await.says(200, "MCP agent");
+    let text = root.visit(&format!("{APPLICATIONS}/mobile")).await.text();
+    assert!(text.find("was.redirect_uris").unwrap() < text.find("was.metadata_url").unwrap());
 
     let robot = format!("{APPLICATIONS}/robot");
     let before = root.visit(&robot).await.text();
