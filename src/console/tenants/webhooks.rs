@@ -155,6 +155,8 @@ pub(crate) async fn edit(visit: Visit) -> Shown {
     }
     if is_new {
         visit.rights().check_task(AdminTask::Manage)?;
+    } else if !visit.read_tenant().await?.tenant.settings.webhooks.contains_key(&name) {
+        return Err(Error::new(Code::RouteNotFound).into());
     }
     let mut problem = None;
     if visit.is_post() {

@@ -32,6 +32,7 @@ async fn a_webhook_is_added_tested_switched_on_and_deleted() {
     root.fill_in(PAGE, &[("do", "enable")]).await.says(200, "Send a test event");
     root.fill_in(PAGE, &[("do", "resend")]).await.says(200, "queued again");
     root.fill_in("/tenants/acme/do/delete_webhook?of=crm", &[]).await.says(200, "No webhooks yet");
+    assert_eq!(root.visit(&format!("{PAGE}/settings")).await.answer.status, 404);
     world.end().await;
 }
 
