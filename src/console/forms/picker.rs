@@ -32,11 +32,14 @@ pub(crate) async fn list_options(visit: Visit) -> Shown {
     // Enter must not make a similar email address of a whole one, or an administrator's role of a word.
     let is_safe_guess = !(typed.is_empty() || is_free_text || typed.contains('@'))
         && found.items.first().is_some_and(|first| !first.value.starts_with("sys:"));
+    // A source without a dot or a colon is one of the offered ones. With one, the visitor may mean another.
+    let is_only_source =
+        kind == NameKind::ClaimSource && found.items.len() == 1 && !typed.contains(['.', ':']);
     let choices = if is_unknown && creates { visit.list_choices(kind, typed) } else { Vec::new() };
     let values = json!({
         "typed": typed,
         "found": found,
-        "takes_first": is_exact || is_safe_guess,
+        "takes_first": is_exact || is_safe_guess || is_only_source,
         "near": near,
         "choices": choices,
         "is_free_text": is_free_text,

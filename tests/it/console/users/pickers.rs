@@ -62,6 +62,10 @@ async fn a_picker_finds_each_kind_by_its_words() {
     }
     root.visit("/tenants/acme/pick/group?q=team").await.says(200, "Type more to find others");
     root.visit("/tenants/acme/pick/group?q=ing").await.says(200, "data-automatic><span>Ingeniería &lt;b&gt;");
+    world.set(json!({"attributes": {"dept": {"label": "Department"}}})).await;
+    root.visit("/tenants/acme/pick/claim_source?q=dept").await.says(200, "data-automatic><span>custom.dept<");
+    let undeclared = root.visit("/tenants/acme/pick/claim_source?q=custom.de").await.text();
+    assert!(undeclared.contains("custom.dept") && !undeclared.contains("data-automatic"), "{undeclared}");
     // Enter neither creates a name nor makes an administrator.
     for query in ["group?q=other&creates=1", "group_or_role?q=support"] {
         let options = root.visit(&format!("/tenants/acme/pick/{query}")).await.text();
