@@ -3,6 +3,7 @@
 //! The question takes the place of the page that the form would have led to, and the form is kept meanwhile. So no page needs
 //! code of its own for it.
 
+use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::sync::atomic::Ordering;
 
@@ -25,6 +26,7 @@ use serde_json::{Value, json};
 use url::form_urlencoded;
 
 use crate::Shown;
+use crate::audit::names::client_label;
 use crate::frame::api::{ApiProblem, path_value};
 use crate::frame::visit::VisitParts;
 
@@ -32,6 +34,8 @@ use crate::frame::visit::VisitParts;
 #[derive(Debug)]
 pub(crate) struct AccessQuestion {
     effect: DraftedEffect,
+    /// The names of the tenant's applications, by client ID.
+    names: BTreeMap<String, String>,
     /// The visitor's IP address, if new networks leave it out. The prediction assumes an allowed network.
     excluded_ip: Option<IpAddr>,
 }
@@ -51,7 +55,11 @@ impl VisitParts {
         let excluded_ip = excludes_ip(&change, ip, user.principal.tenant == slug.as_str()).then_some(ip);
         match Box::pin(app.control_plane.predict_access(&user.principal, &slug, change)).await {
             Ok(effect) if excluded_ip.is_some() || !effect.is_none() => {
-                self.question.get_or_init(|| AccessQuestion { effect, excluded_ip });
+                self.question.get_or_init(|| AccessQuestion {
+                    effect,
+                    names: self.name_applications(&slug),
+                    excluded_ip,
+                });
                 Err(ApiProblem { status: StatusCode::CONFLICT, body: None })
             }
             // The write itself says what is wrong with it.
@@ -60,10 +68,24 @@ impl VisitParts {
     }
 
     pub(crate) async fn show_question(&self, question: &AccessQuestion) -> Shown {
-        let (AccessQuestion { effect, excluded_ip }, form_id) = (question, self.keep_form(true).await?);
-        let page =
-            json!({"effect": effect, "excluded_ip": excluded_ip, "form_id": form_id, "back": self.here()});
+        let (AccessQuestion { effect, names, excluded_ip }, form_id) =
+            (question, self.keep_form(true).await?);
+        let page = json!({
+            "effect": effect,
+            "names": names,
+            "excluded_ip": excluded_ip,
+            "form_id": form_id,
+            "back": self.here(),
+        });
         self.show("access_question", page)
+    }
+
+    fn name_applications(&self, slug: &Slug) -> BTreeMap<String, String> {
+        let view = self.app().control_plane.plane().view();
+        let clients = view.tenant(slug).into_iter().flat_map(|entry| entry.clients.values());
+        clients
+            .map(|client| (client.client_id.as_str().to_owned(), client_label(client).to_owned()))
+            .collect()
     }
 
     /// The tenant that the call writes, and the write.

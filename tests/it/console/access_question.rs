@@ -19,6 +19,7 @@ async fn the_console_asks_before_users_lose_access_or_administrators_are_locked_
     let world = World::with_console().await;
     let admin = world.holder_of(ADMIN).await.claims().sub;
     world.register("acme", "ann@example.com").await;
+    world.put_client("acme", "web", json!({"name": "Payroll"})).await;
     let (mut root, _) = world.in_console("local", ROOT).await;
     let stored = async || world.get("/v1/admin/tenants/acme/clients/web", &world.root()).await.json();
 
@@ -26,7 +27,7 @@ async fn the_console_asks_before_users_lose_access_or_administrators_are_locked_
     let long = "x".repeat(20_000);
     let fields = [("who", "only"), ("chosen", "staff"), ("new.staff", "role"), ("padding", long.as_str())];
     let question = root.send_unconfirmed(ACCESS, &form, &fields).await;
-    question.says(200, "<strong>web</strong>: 2 users lose access");
+    question.says(200, "<strong>Payroll</strong>: 2 users lose access");
     assert!(stored().await["access"].is_null() && !question.text().contains(LAST));
     // The answer holds only for the page that has asked.
     root.send_unconfirmed(LOGINS, &question, &[]).await.says(403, "This form has expired");
