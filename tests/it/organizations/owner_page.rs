@@ -134,7 +134,10 @@ async fn an_owner_invites_a_pasted_list_within_the_limits() {
     Box::pin(ann.sit(ANN)).await;
     let page = ann.open(PAGE).await;
     let invite = |list| [("do", "invite"), ("email", list), ("role.billing", "1")];
-    ann.submit(&page, &invite("bob roe@x.example")).await.shows(422, "bob: Enter an email address");
+    page.shows(200, r#"<details class="invite">"#);
+    let refused = ann.submit(&page, &invite("bob roe@x.example")).await;
+    refused.shows(422, "bob: Enter an email address");
+    refused.shows(422, r#"<details class="invite" open>"#);
     assert_eq!(world.count(OPEN).await, 0);
 
     let list = format!("\"Roe, Bob\" <bob@x.example>; {ANN}\nCy <cy@x.example>");

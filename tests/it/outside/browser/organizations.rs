@@ -158,7 +158,8 @@ async fn an_owner_invites_a_consultant_and_connects_saml_and_scim() {
     let globex = create_customers(&site).await;
 
     log_in_as_owner(&site, &browser).await;
-    browser.fill("Invite colleagues", CONSULTANT).await;
+    browser.unfold("Invite colleagues").await;
+    browser.fill("Type or paste email addresses", CONSULTANT).await;
     browser.follow("Send the invitations").await;
     looks.at("Globex").await;
     browser.follow("Invitations").await;
