@@ -1,5 +1,6 @@
 //! The options of a picker, which its script loads while the visitor types. The template `picker` draws the field.
 
+use hellojohn_control::documents::ClaimSource;
 use hellojohn_service::{AdminTask, Code, Error};
 use serde_json::json;
 
@@ -32,9 +33,9 @@ pub(crate) async fn list_options(visit: Visit) -> Shown {
     // Enter must not make a similar email address of a whole one, or an administrator's role of a word.
     let is_safe_guess = !(typed.is_empty() || is_free_text || typed.contains('@'))
         && found.items.first().is_some_and(|first| !first.value.starts_with("sys:"));
-    // A source without a dot or a colon is one of the offered ones. With one, the visitor may mean another.
+    // A text that is a valid source stays, because not every source is offered.
     let is_only_source =
-        kind == NameKind::ClaimSource && found.items.len() == 1 && !typed.contains(['.', ':']);
+        kind == NameKind::ClaimSource && found.items.len() == 1 && ClaimSource::parse(typed).is_err();
     let choices = if is_unknown && creates { visit.list_choices(kind, typed) } else { Vec::new() };
     let values = json!({
         "typed": typed,
