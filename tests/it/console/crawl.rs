@@ -43,10 +43,17 @@ async fn fill_tenant(world: &World) {
     world.try_login("acme", "ann@example.com", "wrong wrong wrong").await;
 }
 
-/// Links that differ only in the values of their parameters, or in the id of a change, lead to the same kind of page.
-fn kind_of(url: &Url) -> (String, BTreeSet<String>) {
+/// What a link tries: its path with each of its parameters. Only the value of `tab` counts, and all changes are one path.
+fn list_variants(url: &Url) -> Vec<(String, String)> {
     let path = if url.path().starts_with("/changes/") { "/changes/" } else { url.path() };
-    (path.to_owned(), url.query_pairs().map(|(name, _)| name.into_owned()).collect())
+    let mut parameters: Vec<String> = url
+        .query_pairs()
+        .map(|(name, value)| if name == "tab" { format!("tab={value}") } else { name.into_owned() })
+        .collect();
+    if parameters.is_empty() {
+        parameters.push(String::new());
+    }
+    parameters.into_iter().map(|parameter| (path.to_owned(), parameter)).collect()
 }
 
 /// The attributes and the content of each element with this name.
@@ -80,11 +87,13 @@ async fn crawl(browser: &mut PageBrowser<'_>) -> Vec<String> {
     let mut queue = VecDeque::from([Url::parse(&format!("{CONSOLE}/tenants/acme/people")).unwrap()]);
     let (mut seen, mut faults) = (BTreeSet::new(), Vec::new());
     while let Some(url) = queue.pop_front() {
-        let kind = kind_of(&url);
+        let variants = list_variants(&url);
         let leaves = !url.as_str().starts_with(CONSOLE) || url.path().starts_with("/tenants/local");
-        if leaves || kind.1.contains("language") || !seen.insert(kind) {
+        let switches_language = variants.iter().any(|(_, parameter)| parameter == "language");
+        if leaves || switches_language || variants.iter().all(|variant| seen.contains(variant)) {
             continue;
         }
+        seen.extend(variants);
         let page = browser.open(url.as_str()).await;
         let html = page.text();
         if page.answer.status == 303 {
@@ -100,22 +109,43 @@ async fn crawl(browser: &mut PageBrowser<'_>) -> Vec<String> {
     faults
 }
 
-#[tokio::test]
-async fn every_link_opens_for_its_role_without_raw_names_or_json() {
+fn email_of(role: &str) -> String {
+    format!("{}@example.com", role.replace(':', "."))
+}
+
+/// Every link must open for this administrator, and no page may show a raw name or JSON.
+async fn crawl_as(tenant: &str, email: &str) {
     let world = World::with_console().await;
     fill_tenant(&world).await;
-    let mut administrators = vec![("local", ROOT.to_owned())];
     for role in [ADMIN, AUDITOR, SUPPORT] {
         world.holder_of(role).await;
-        administrators.push(("acme", format!("{}@example.com", role.replace(':', "."))));
     }
-    for (tenant, email) in administrators {
-        let (mut browser, _) = world.in_console(tenant, &email).await;
-        for language in ["en", "es"] {
-            browser.language = language;
-            let faults = crawl(&mut browser).await;
-            assert!(faults.is_empty(), "{email} in {language}: {faults:#?}");
-        }
+    let (mut browser, _) = world.in_console(tenant, email).await;
+    for language in ["en", "es"] {
+        browser.language = language;
+        let faults = crawl(&mut browser).await;
+        assert!(faults.is_empty(), "in {language}: {faults:#?}");
     }
+    drop(browser);
     world.end().await;
+}
+
+#[tokio::test]
+async fn every_link_opens_for_an_installation_administrator() {
+    Box::pin(crawl_as("local", ROOT)).await;
+}
+
+#[tokio::test]
+async fn every_link_opens_for_a_tenant_administrator() {
+    Box::pin(crawl_as("acme", &email_of(ADMIN))).await;
+}
+
+#[tokio::test]
+async fn every_link_opens_for_an_auditor() {
+    Box::pin(crawl_as("acme", &email_of(AUDITOR))).await;
+}
+
+#[tokio::test]
+async fn every_link_opens_for_support() {
+    Box::pin(crawl_as("acme", &email_of(SUPPORT))).await;
 }
