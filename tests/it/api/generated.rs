@@ -89,7 +89,8 @@ impl GeneratedClient {
         world.wait_for_newest_format().await;
         let scopes = json!(["openid", "profile", "email", "profile:read"]);
         world.put_client("acme", "web", json!({"scopes": scopes})).await;
-        world.put_tenant("acme", json!({"settings": {"events": {}, "organizations": {}}})).await;
+        let settings = json!({"events": {}, "groups": {"finance": {}}, "organizations": {}});
+        world.put_tenant("acme", json!({"settings": settings})).await;
         Self { world, people: std::cell::Cell::default(), unspent_token: std::cell::Cell::default() }
     }
 
@@ -230,9 +231,13 @@ fn served() -> impl Iterator<Item = Operation<'static>> {
 #[tokio::test]
 async fn examples_work() {
     let client = GeneratedClient::new().await;
-    let mut faults = Vec::new();
+    let (mut faults, mut is_prepared) = (Vec::new(), false);
     for operation in served() {
-        client.prepare().await;
+        if !is_prepared {
+            client.prepare().await;
+        }
+        // A preparation costs much more than a request, and a GET leaves nothing to restore.
+        is_prepared = operation.method == "get";
         let content = operation.fields.pointer("/requestBody/content/application~1json");
         let body = content.map(|media| {
             media.get("example").cloned().unwrap_or_else(|| instance(&media["schema"], Members::Required))
