@@ -1,5 +1,7 @@
 //! The one table, at the console's lists.
 
+use std::time::Duration;
+
 use serde_json::json;
 
 use super::ROOT;
@@ -67,6 +69,8 @@ async fn the_list_of_applications_says_which_require_an_organization() {
 
 /// Adds a user with 60 refused logins, from the IP addresses 192.0.2.1 to 192.0.2.60. Returns the user's id.
 async fn add_user_with_refusals(world: &World) -> String {
+    // A tenant's own administrators see no event from before its creation.
+    world.clock.advance(Duration::from_secs(61));
     let id = world.make_user("ann@example.com", true).await;
     let refusals = "INSERT INTO audit_events (tenant, at, id, action, outcome, reason, actor, target, client_id, request_id, ip) \
         SELECT tenant, created_at - n * interval '1 second', gen_random_uuid(), 'user.login', 'refused', 'wrong_password', \
