@@ -169,8 +169,14 @@ async fn the_forms_of_documents_check_added_names_and_keep_stored_ones() {
     );
     assert!(has_group(&world, "sales").await);
 
-    let fields = [("groupRoles.0.key", "Ops"), ("groupRoles.0.value", "operator"), ("new.operator", "role")];
-    root.fill_in(DIRECTORY, &fields[..2]).await.says(422, "Use new role “operator”");
+    // The hidden `of` belongs to the page's other form, and here it would name an organization.
+    let fields = [
+        ("of", ""),
+        ("groupRoles.0.key", "Ops"),
+        ("groupRoles.0.value", "operator"),
+        ("new.operator", "role"),
+    ];
+    root.fill_in(DIRECTORY, &fields[..3]).await.says(422, "Use new role “operator”");
     root.fill_in(DIRECTORY, &fields).await.says(200, SAVED);
     // The directory will give this role, although nobody has it yet.
     root.fill_in(MFA, &[(LIST, "operator")]).await.says(200, SAVED);
