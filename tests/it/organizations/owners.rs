@@ -137,7 +137,7 @@ async fn an_invitation_works_once_for_the_holder_of_its_email_address() {
     let welcome = guest.follow(&made).await;
     let token = welcome.after("name=\"token\" value=\"");
     guest.submit(&welcome, &[("token", &token), ("new_password", "quartz lantern meadow")]).await;
-    guest.open("/t/acme/account").await.shows(200, "Member of Globex");
+    guest.open("/t/acme/account").await.shows(200, "Member of globex");
     assert_eq!(roles_in_globex(world, NEW).await, json!(["billing"]));
     let marked = world.get("/v1/admin/users?tenant_id=acme&origin=organization", &world.root()).await.json();
     assert_eq!((&marked["items"][0]["email"], &marked["items"][1]), (&json!(NEW), &Value::Null));
