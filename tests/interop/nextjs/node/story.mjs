@@ -129,15 +129,15 @@ try {
   // The last owner hands the organization over, and leaves.
   const exportUrl = await ann.run(`return [...document.links].find((link) => link.text === 'Download my data').href`)
   await ann.press('Change roles')
-  const form = `document.querySelector('summary[aria-label$="${BOB}"]')?.parentElement.querySelector('form')`
-  await ann.until(form)
+  await ann.press(`Select ${BOB}`)
   // WebDriver cannot read a download. So the story follows the link with the browser's cookies at hellojohn.
   const cookie = (await ann.cookies()).map(({ name, value }) => `${name}=${value}`).join('; ')
   const { data } = await (await fetch(exportUrl, { headers: { cookie }, signal: AbortSignal.timeout(PATIENCE_MS) })).json()
   assert.deepEqual([data.users[0].email, data.organization_members[0].roles], [ANN, ['owner']])
-  await ann.run(`const form = ${form}
-    for (const box of form.querySelectorAll('[type=checkbox]')) box.checked = box.name === 'role.owner'
-    form.querySelector('[value=roles]').click()`)
+  await ann.press('Change the roles')
+  await ann.see('Affected: 1')
+  await ann.run(`for (const box of document.querySelectorAll('.roles input')) box.checked = box.name === 'role.owner'`)
+  await ann.press('Save')
   await expectMembers(bob, [`${ANN} (owner)`, `${BOB} (owner)`])
   await ann.open(PRODUCT)
   await ann.press('Delete the account')
