@@ -5,6 +5,10 @@ const swap = button => [button.lastChild.textContent, button.dataset.other] = [b
 // Puts a GET of this step into the history, so that a reload and the back button send no form again.
 const stepUrl = document.currentScript.dataset.url;
 if (stepUrl !== undefined) history.replaceState(null, "", stepUrl ? stepUrl + location.hash : location.href);
+// The back button can restore a step from the browser's memory, although it is done.
+addEventListener("pageshow", ({ persisted }) => {
+  if (persisted && new URLSearchParams(location.search).has("step")) location.reload();
+});
 
 // Shows a password, and hides it before the browser could remember it as plain text.
 for (const button of all("button.show")) {
