@@ -103,8 +103,11 @@ function rememberFocus({ type, target }) {
   else if (target.matches(".table-pages a")) selector = "tbody :is(a, input:not([type=hidden]))";
   // A phone would open its keyboard over the results.
   if (!list || !selector || matchMedia("(pointer: coarse)").matches) return;
+  // A table can have a path of its own, as the users below an application's Access do.
+  const url = target.closest("a")?.getAttribute("href") ?? target.getAttribute("action") ?? "";
+  const paths = [location.pathname, new URL(url, location.href).pathname];
   try {
-    sessionStorage.setItem(FOCUS_KEY, JSON.stringify([location.pathname, tableLists.indexOf(list), selector]));
+    sessionStorage.setItem(FOCUS_KEY, JSON.stringify([paths, tableLists.indexOf(list), selector]));
   } catch {
     // The browser refuses storage.
   }
@@ -112,9 +115,9 @@ function rememberFocus({ type, target }) {
 
 function restoreFocus() {
   try {
-    const [path, at, selector] = JSON.parse(sessionStorage.getItem(FOCUS_KEY) ?? "[]");
+    const [paths, at, selector] = JSON.parse(sessionStorage.getItem(FOCUS_KEY) ?? "[]");
     sessionStorage.removeItem(FOCUS_KEY);
-    const control = path === location.pathname ? tableLists[at]?.querySelector(selector) : null;
+    const control = paths?.includes(location.pathname) ? tableLists[at]?.querySelector(selector) : null;
     if (control instanceof HTMLElement) control.focus();
     if (control instanceof HTMLInputElement && control.type === "search") control.select();
   } catch {

@@ -138,6 +138,12 @@ async fn list_who_has_access(walk: &mut ConsoleWalk<'_>) {
     let row = walk.read("tbody tr").await;
     assert!(row.contains(CONTRACTOR) && row.contains("developers"), "{row}");
     walk.judge("Gitea").await;
+
+    // The sorted list has another path than the tab, and keeps the focus.
+    walk.browser.run("document.querySelector('th a[href*=last_used_at]').focus()").await;
+    walk.browser.enter().await;
+    let has_focus = "return document.activeElement.matches('th[aria-sort] a[href*=last_used_at]')";
+    assert_eq!(walk.browser.run(has_focus).await, true);
 }
 
 async fn offboard_and_prove_it(walk: &mut ConsoleWalk<'_>, url: &str) {
