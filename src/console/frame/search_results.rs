@@ -29,7 +29,7 @@ const TABLES: [(&str, NameKind); 6] = [
 ];
 
 /// Tasks and lists without an entry in the side bar: the name of the title, the icon, the needed right, and the URL.
-const MORE_PAGES: [(&str, &str, AdminTask, &str); 8] = [
+const MORE_PAGES: [(&str, &str, AdminTask, &str); 10] = [
     ("users_invite", "users", AdminTask::ManageUsers, "/tenants/{slug}/invite"),
     ("import", "users", AdminTask::ManageUsers, "/tenants/{slug}/import"),
     ("users_administrators", "users", AdminTask::FindUsers, "/tenants/{slug}/people?tab=administrators"),
@@ -37,15 +37,19 @@ const MORE_PAGES: [(&str, &str, AdminTask, &str); 8] = [
     ("connect", "applications", AdminTask::Manage, "/tenants/{slug}/connect"),
     ("allowed_review", "applications", AdminTask::Read, "/tenants/{slug}/access-review"),
     ("app_exceptions", "applications", AdminTask::Read, "/tenants/{slug}/exceptions"),
+    ("connection_add_ldap", "logins", AdminTask::Manage, "/tenants/{slug}/directories/_new"),
+    ("texts", "look", AdminTask::Read, "/tenants/{slug}/look/texts"),
     ("changes", "changes", AdminTask::Read, "/changes?tenant_id={slug}"),
 ];
 
-/// The titles of those pages that other words find too, with the text that has these words.
-const OTHER_WORDS: [(&str, &str); 5] = [
+/// The titles of the pages that other words find too, with the text that has these words.
+const OTHER_WORDS: [(&str, &str); 7] = [
     ("users_invite", "console_search_words_invite"),
     ("import", "console_search_words_import"),
     ("users_administrators", "console_search_words_administrators"),
     ("search_inactive", "console_search_words_inactive"),
+    ("nav_apis", "console_search_words_apis"),
+    ("texts", "console_search_words_texts"),
     ("allowed_review", "console_search_words_review"),
 ];
 
@@ -185,22 +189,24 @@ impl<'a> SearchArea<'a> {
             detail: String::new(),
             url,
         };
+        let is_found = |title: &str| {
+            let other = OTHER_WORDS.iter().find(|(own, _)| *own == title).map_or("", |(_, name)| *name);
+            // The manual is in English, so its words work in every language.
+            [language, Language::ENGLISH].into_iter().any(|language| {
+                words.matches(&[text(language, &format!("console_{title}")), text(language, other)])
+            })
+        };
         let mut links: Vec<SearchLink> = self
             .side_bar
             .links()
+            .filter(|(name, _)| is_found(&format!("nav_{name}")))
             .map(|(name, url)| link(&format!("nav_{name}"), name, url.to_owned()))
             .collect();
-        links.retain(|link| words.matches(&[link.label.as_str()]));
         let calendar = self.visit.calendar();
         let since = Timestamp::from_secs(calendar.now.secs() - INACTIVE_DAYS * 24 * 60 * 60);
         let [day, _] = calendar.zone.write_day_and_time(since);
         for (title, icon, task, url) in MORE_PAGES {
-            let other = OTHER_WORDS.iter().find(|(own, _)| *own == title).map_or("", |(_, name)| *name);
-            // The manual is in English, so its words work in every language.
-            let is_found = [language, Language::ENGLISH].into_iter().any(|language| {
-                words.matches(&[text(language, &format!("console_{title}")), text(language, other)])
-            });
-            if is_found && self.visit.rights().may(task) {
+            if is_found(title) && self.visit.rights().may(task) {
                 links.push(link(
                     title,
                     icon,
@@ -208,6 +214,7 @@ impl<'a> SearchArea<'a> {
                 ));
             }
         }
+        links.sort_by_cached_key(|link| !words.matches(&[link.label.as_str()]));
         self.without_table("pages", links, typed)
     }
 

@@ -196,8 +196,14 @@ pub struct SettingLink {
 /// The settings of a tenant that the console shows to a visitor with these rights, and the kinds of connections.
 pub fn list_settings(language: Language, tenant: &str, rights: &AdminRights) -> Vec<SettingLink> {
     let (base, hidden) = (format!("/tenants/{}", segment(tenant)), hidden_fields(rights));
+    // The table names the main fields of a card first.
+    let mut fields: Vec<&FormField> = TENANT.iter().collect();
+    fields.sort_by_cached_key(|field| {
+        let cards = PLACES.iter().flat_map(|place| place.cards);
+        cards.flat_map(|card| card.2).position(|path| field.is_within(path))
+    });
     let mut links = Vec::new();
-    for field in TENANT.iter() {
+    for field in fields {
         let name = field.path.as_str();
         if matches!(field.control, FormControl::Remove) || hidden.contains(&name) {
             continue;

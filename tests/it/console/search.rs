@@ -146,6 +146,7 @@ async fn tasks_and_lists_are_found_by_their_usual_words() {
         ("access review", "access-review", false),
         ("import users", "import", false),
         ("invitation", "invite", false),
+        ("invitation", "look/texts", false),
     ] {
         let start = format!("/tenants/acme/{page}");
         let find = |options: &VisitedPage| {
@@ -155,6 +156,22 @@ async fn tasks_and_lists_are_found_by_their_usual_words() {
         assert_eq!(root.visit(&url).await.answer.status, 200, "{url}");
         let offered = find(&support.send_to(OPTIONS, &support_home, &[("q", text)]).await);
         assert_eq!(offered.is_some(), is_for_support, "{text}");
+    }
+    world.end().await;
+}
+
+#[tokio::test]
+async fn the_place_where_a_task_begins_comes_first() {
+    let world = World::with_console().await;
+    let (mut root, home) = world.in_console("local", ROOT).await;
+    for (text, end) in [
+        ("smtp", "#settings.smtp.host"),
+        ("ldap", "/directories/_new"),
+        ("api key", "/apis"),
+        ("keys", "/keys"),
+    ] {
+        let urls = values_of(&root.send_to(OPTIONS, &home, &[("q", text)]).await, "data-url");
+        assert!(urls[0].ends_with(end), "{text}: {urls:?}");
     }
     world.end().await;
 }
