@@ -111,13 +111,18 @@ pub(crate) async fn edit(visit: Visit) -> Shown {
         is_wrong: refusal.is_some_and(|body| body.errors.iter().any(|error| *error.field == *path(name))),
     };
     let reader = visit.requester.language;
-    let places = [("app", entry.tenant.name.as_str()), ("application", "…"), ("provider", "…")];
+    let places = [("app", entry.tenant.name.as_str()), ("provider", "…")];
     let page_choice =
         |page: &str| (page.to_owned(), text(reader, &format!("console_texts_page_{page}")).to_owned());
     let mail_choice = |kind: MailKind| {
         let id = format!("mail_{}", kind.as_str());
-        let subject = fill(reader, &format!("{id}_subject"), &places);
-        (id, subject)
+        // The subjects of invitations do not tell their purpose.
+        let label = match kind.as_str() {
+            "invite" => text(reader, "console_texts_invitation").to_owned(),
+            "organization_invite" => text(reader, "console_texts_organization_invitation").to_owned(),
+            _ => fill(reader, &format!("{id}_subject"), &places),
+        };
+        (id, label)
     };
     let shared = (ALL_MAILS.to_owned(), text(reader, "console_texts_all_mails").to_owned());
     let preview = match part.mail {

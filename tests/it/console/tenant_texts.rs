@@ -25,6 +25,7 @@ async fn own_texts_are_edited_by_language_and_stay_text() {
     assert!(!world.visitor().open("/t/acme/login").await.text().contains("Moin"));
 
     let invite = format!("{LOOK}/texts?part=mail_invite&lang=en");
+    root.visit(&invite).await.says(200, "selected>Invitation email</option>");
     let refused = root.fill_in(&invite, &[("text.mail_invite_text", "From {boss}")]).await;
     refused.says(422, "{inviter}");
     assert!(refused.text().contains("<strong>mail_invite_text</strong>"));
