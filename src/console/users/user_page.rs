@@ -84,6 +84,9 @@ struct UserView<'a> {
     has_passwords: bool,
     /// Such a user gets no recovery link.
     is_administrator: bool,
+    /// The visitor's rights over this user.
+    may_help: bool,
+    may_manage: bool,
 }
 
 /// Shows a user, and takes the forms that change their profile, attributes and roles.
@@ -222,10 +225,13 @@ async fn read_page<'a>(
     let offer = |_: &str| AttributeOffer::ToAdministrator;
     let attributes =
         AttributeForm::new(&entry.tenant, offer, &user.account.custom, refused, visit.requester.language);
+    let is_in_reach = visit.rights().check_over(user.account.sys_admin, &roles.roles).is_ok();
     Ok(UserView {
         tabs: TABS,
         tab: choose_tab(visit),
         is_administrator: user.account.sys_admin || roles.roles.iter().any(Role::is_system),
+        may_help: is_in_reach && visit.rights().may(AdminTask::HelpUsers),
+        may_manage: is_in_reach && visit.rights().may(AdminTask::ManageUsers),
         user,
         attribute_labels: attributes.labels(),
         attributes,

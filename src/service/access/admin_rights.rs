@@ -8,6 +8,7 @@ use std::sync::Arc;
 use hellojohn_api::AdminTask;
 use hellojohn_control::documents::TenantRole;
 use hellojohn_control::{Slug, TenantEntry, View};
+use hellojohn_domain::roles::role::Role;
 
 use crate::{Code, Error, Result};
 
@@ -73,6 +74,23 @@ impl AdminRights {
             Self::Installation => *self == Self::Installation,
         };
         allowed_if(covers, "the account has rights that you lack; ask an administrator who has them")
+    }
+
+    /// Checks that a tenant's administrator may change an account of that tenant which has these roles.
+    ///
+    /// # Errors
+    /// `forbidden` if the account has a right that these lack.
+    pub fn check_over(&self, sys_admin: bool, roles: &[Role]) -> Result<()> {
+        let Some(tenant) = self.own_tenant() else { return Ok(()) };
+        allowed_if(
+            !(self.manages_only_users() && (sys_admin || roles.iter().any(Role::is_system))),
+            "sys:tenant-users manages no account with a sys: role; ask a tenant administrator",
+        )?;
+        // These have no effect here, until the tenant is put into `ADMIN_TENANTS`.
+        if sys_admin || roles.iter().any(|role| role.as_str() == Role::ADMIN) {
+            return self.check_covers(&Self::Installation);
+        }
+        self.check_covers(&Self::Tenant(tenant.clone(), roles.iter().filter_map(Role::in_tenant).collect()))
     }
 
     /// Whether these are the rights of `sys:tenant-users` without those of `sys:tenant-admin`. They must lead to no other

@@ -3,12 +3,11 @@
 use hellojohn_control::Slug;
 use hellojohn_domain::accounts::email::Email;
 use hellojohn_domain::accounts::user::{User, UserId};
-use hellojohn_domain::roles::role::Role;
 use hellojohn_store::UnitOfWork;
 
 use super::expiry::check_does_not_outlast;
 use crate::audit::Administrator;
-use crate::{AdminRights, Code, Error, Result};
+use crate::{Code, Error, Result};
 
 /// Reads an account that is to be changed, and locks it until the unit of work ends. A change of its roles waits for that.
 ///
@@ -43,19 +42,8 @@ pub(crate) async fn check_may_invite(work: &mut UnitOfWork, by: &Administrator, 
 }
 
 async fn check_rights_over(work: &mut UnitOfWork, by: &Administrator, user: &User) -> Result<()> {
-    if let Some(tenant) = by.rights.own_tenant() {
-        let roles = work.roles().of_user(user.id).await?;
-        if by.rights.manages_only_users() && (user.sys_admin || roles.iter().any(Role::is_system)) {
-            let why = "sys:tenant-users manages no account with a sys: role; ask a tenant administrator";
-            return Err(Error::new(Code::Forbidden).detail(why));
-        }
-        // These have no effect here, until the tenant is put into `ADMIN_TENANTS`.
-        let rights = if user.sys_admin || roles.iter().any(|role| role.as_str() == Role::ADMIN) {
-            AdminRights::Installation
-        } else {
-            AdminRights::Tenant(tenant.clone(), roles.iter().filter_map(Role::in_tenant).collect())
-        };
-        by.rights.check_covers(&rights)?;
+    if by.rights.own_tenant().is_some() {
+        by.rights.check_over(user.sys_admin, &work.roles().of_user(user.id).await?)?;
     }
     Ok(())
 }

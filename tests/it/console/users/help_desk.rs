@@ -185,6 +185,21 @@ async fn support_makes_a_recovery_link_in_the_console_and_on_the_command_line() 
 }
 
 #[tokio::test]
+async fn support_is_offered_no_action_on_a_user_with_more_rights() {
+    let world = World::with_console().await;
+    let admin = world.holder_of(ADMIN).await.claims().sub;
+    let support = world.holder_of(SUPPORT).await.claims().sub;
+    let ann = world.session("acme", ANN).await.claims().sub;
+    let (mut browser, _) = world.in_console("acme", "sys.tenant-support@example.com").await;
+    for (user, is_offered) in [(ann, true), (support, true), (admin, false)] {
+        let page = browser.visit(&format!("/tenants/acme/people/{user}")).await;
+        page.says(200, "/receipt");
+        assert_eq!(page.text().contains("/tenants/acme/do/"), is_offered, "{}", page.text());
+    }
+    world.end().await;
+}
+
+#[tokio::test]
 async fn the_history_tells_a_logout_of_other_devices_from_one_everywhere() {
     let world = World::with_console().await;
     let (mut root, _) = world.in_console("local", ROOT).await;
