@@ -15,7 +15,6 @@ use serde_json::{Value, json};
 use super::client_access::asks_exclusion;
 use super::kinds::only_holds_keys;
 use crate::Shown;
-use crate::frame::api::ApiProblem;
 use crate::frame::visit::{Visit, go_to};
 use crate::sources::offers::{posted_values, providers_of_new_application};
 
@@ -81,26 +80,6 @@ pub(super) async fn switch_api_keys(visit: &Visit, entry: &TenantEntry, api: &Te
     let call = PutClient::call(&visit.slug, client_id.as_str()).patch(patch);
     visit.call(call.untyped, condition).await?;
     go_to(&format!("{}?done={}", visit.parts.uri.path(), if is_on { "keys_on" } else { "keys_off" }))
-}
-
-/// Gives the API's new URL to the clients that exist only for its keys. `entry` and `api` are from before the change.
-pub(super) async fn move_key_clients(
-    visit: &Visit,
-    entry: &TenantEntry,
-    api: &TenantApi,
-    new_url: &str,
-) -> Result<(), ApiProblem> {
-    if new_url == api.resource || !may_add_resources(visit, entry) {
-        return Ok(());
-    }
-    for client in key_clients(entry, api) {
-        if only_holds_keys(client) && client.resources.len() == 1 && !client.is_agent() {
-            let patch = field!(Client.resources).patch(json!([new_url]));
-            let call = PutClient::call(&visit.slug, client.client_id.as_str()).patch(patch);
-            visit.call(call.untyped, WriteCondition::Revision(client.revision)).await?;
-        }
-    }
-    Ok(())
 }
 
 /// It has no grant and takes no password, so it gives nothing but keys. The API's own rule says who gets one.

@@ -6,7 +6,7 @@ use hellojohn_http::pages::table::ListLayout;
 use hellojohn_service::{AdminTask, Code, Error};
 use serde_json::json;
 
-use super::api_keys::{move_key_clients, switch_api_keys, switches_api_keys, view_api_keys};
+use super::api_keys::{switch_api_keys, switches_api_keys, view_api_keys};
 use super::scopes::add_missing_scopes;
 use crate::Shown;
 use crate::forms::editor::Editor;
@@ -73,7 +73,7 @@ pub(crate) async fn edit(visit: Visit) -> Shown {
     visit.show_again("api_settings", values, problem.as_ref())
 }
 
-/// Also adds the API's scopes to the tenant, and gives a new URL to the client of its keys.
+/// Also adds the API's scopes to the tenant.
 async fn save(visit: &Visit, editor: &Editor<'_>, name: &str) -> Shown {
     let (entry, patch) = (visit.read_tenant().await?, editor.patch());
     if visit.id.is_empty() && entry.tenant.settings.apis.contains_key(name) {
@@ -82,9 +82,5 @@ async fn save(visit: &Visit, editor: &Editor<'_>, name: &str) -> Shown {
     editor.save_tenant(field!(Tenant.settings.apis[name]).patch(patch.clone())).await?;
     let scopes = Vec::from_iter(texts_in(field!(TenantApi.scopes).of(&patch)));
     add_missing_scopes(visit, &entry, &scopes).await?;
-    let new_url = field!(TenantApi.resource).of(&patch).as_str();
-    if let Some((api, new_url)) = entry.tenant.settings.apis.get(name).zip(new_url) {
-        move_key_clients(visit, &entry, api, new_url).await?;
-    }
     go_to(&visit.tenant_page(&format!("/apis/{}?done=saved", segment(name))))
 }

@@ -90,15 +90,3 @@ async fn with_the_global_issuer_a_tenants_administrator_learns_who_switches_keys
     page.says(200, "ask an installation administrator");
     world.end().await;
 }
-
-#[tokio::test]
-async fn the_client_of_the_keys_follows_the_url_of_its_api() {
-    const API: &str = "/tenants/acme/apis/orders";
-    let world = World::with_console().await;
-    world.set(json!({"apis": {"orders": {"resource": "https://orders.example"}}})).await;
-    let (mut root, _) = world.in_console("local", ROOT).await;
-    root.fill_in(API, &[("do", "keys_on"), ("days", "30")]).await.says(200, "Users make keys at");
-    root.fill_in(API, &[("resource", "https://shop.example")]).await.says(200, "Users make keys at");
-    assert_eq!(stored(&world, "/clients/orders-keys").await["resources"], json!(["https://shop.example"]));
-    world.end().await;
-}
