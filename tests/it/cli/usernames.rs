@@ -47,7 +47,8 @@ async fn a_command_finds_a_user_by_username() {
 async fn a_username_gives_no_role_to_an_account_that_a_stranger_may_have_registered() {
     let world = World::new().await;
     let bearer = world.admin().await;
-    world.register("acme", "eve@example.com").await;
+    // The first login gives the account its username.
+    world.session("acme", "eve@example.com").await;
     let id = world.id_of("eve@example.com").await;
     let shown = world.on_user("GET", &id, "").await.json();
     let (url, _) = serve(world.router.clone(), &[]).await;
