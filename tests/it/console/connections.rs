@@ -197,7 +197,7 @@ async fn a_directory_is_added_under_login_methods_and_its_form_names_the_setting
     own.visit(NEW).await.says(200, BUDGET);
     world.set(json!({"budgets": {"directoryNetworks": ["10.0.0.0/8"]}})).await;
     let link = root.visit(NEW).await.link("Limits on shared resources");
-    root.visit(&link).await.says(200, "10.0.0.0/8");
+    root.visit(&link).await.says(200, "10.0.0.0&#x2f;8");
     world.end().await;
 }
 
