@@ -49,7 +49,7 @@ function listBox(input, list, owner) {
     list.hidden = content.length === 0;
     list.scrollTop = 0;
     input.setAttribute("aria-expanded", String(!list.hidden));
-    options().forEach((option, at) => (option.id = `${list.id}-${at}`));
+    for (const [at, option] of options().entries()) option.id = `${list.id}-${at}`;
     activate(options().find((option) => option.hasAttribute("data-automatic")));
     notes.textContent = list.querySelector("[aria-disabled]")?.textContent ?? "";
     if (!list.hidden) owner.shown?.();
@@ -62,7 +62,8 @@ function listBox(input, list, owner) {
 
   function open(pause = 0) {
     loading?.abort();
-    const own = (loading = new AbortController());
+    const own = new AbortController();
+    loading = own;
     // Enter must not take an option of the text before.
     activate(undefined);
     setTimeout(async () => {

@@ -20,4 +20,5 @@ const zoneCookie = `hj_console_zone=${timeZone}`;
 if (!document.cookie.split("; ").includes(zoneCookie)) {
   for (const name of document.querySelectorAll("[data-zone]")) name.textContent = timeZone;
 }
+// biome-ignore lint/suspicious/noDocumentCookie: the Cookie Store API needs https, and a console can run without it
 document.cookie = `${zoneCookie}; Path=/; Max-Age=31536000; SameSite=Lax${location.protocol === "https:" ? "; Secure" : ""}`;

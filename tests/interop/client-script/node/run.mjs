@@ -3,12 +3,15 @@
 // So are those of the third, a script of the users' pages.
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
-import { copyFileSync, cpSync, readdirSync, rmSync } from 'node:fs'
+import { appendFileSync, copyFileSync, cpSync, readdirSync, readFileSync, rmSync } from 'node:fs'
 
 copyFileSync(process.argv[2], 'events.js')
 copyFileSync(process.argv[4], 'retry.js')
 rmSync('console', { recursive: true, force: true })
 cpSync(process.argv[3], 'console', { recursive: true })
+// A page has one function of the list box for these scripts, and each file is checked alone.
+for (const name of ['picker', 'search']) appendFileSync(`console/${name}.js`, readFileSync('console/list_box.js'))
+rmSync('console/list_box.js')
 const files = ['events.js', 'retry.js', ...readdirSync('console').map((name) => `console/${name}`)].join(' ')
 for (const line of [
   `tsc --allowJs --checkJs --strict --noEmit --skipLibCheck --target es2022 --module es2022 --moduleDetection force ${files}`,
