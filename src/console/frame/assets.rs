@@ -12,9 +12,9 @@ macro_rules! styles {
 macro_rules! scripts {
     ($($name:literal,)+) => {
         concat!(
-            "'use strict';",
+            "'use strict';\n",
             include_str!("../scripts/list_box.js"),
-            $("{", include_str!(concat!("../scripts/", $name, ".js")), "}"),+
+            $("{\n", include_str!(concat!("../scripts/", $name, ".js")), "}"),+
         )
     };
 }
@@ -35,8 +35,15 @@ pub(super) const STYLE: &str = styles! {
     "look",
 };
 
-/// Comforts only: every page works without it.
-pub(super) const SCRIPT: &str = scripts! {
+/// Comforts only: every page works without it. Each page carries it, so it has no comment lines and no indentation.
+pub(super) static SCRIPT: LazyLock<String> = LazyLock::new(|| {
+    let is_comment = |line: &&str| {
+        line.is_empty() || ["//", "/**", "* ", "*/"].iter().any(|start| line.starts_with(start))
+    };
+    SCRIPT_SOURCE.lines().map(str::trim).filter(|line| !is_comment(line)).collect::<Vec<_>>().join("\n")
+});
+
+const SCRIPT_SOURCE: &str = scripts! {
     "copy",
     "forms",
     "connect",
@@ -54,5 +61,5 @@ pub(super) const SCRIPT: &str = scripts! {
 
 /// The directives of the content security policy that allow both.
 pub(super) static POLICY: LazyLock<String> = LazyLock::new(|| {
-    format!("style-src '{}'; script-src '{}'", hash_for_policy(STYLE), hash_for_policy(SCRIPT))
+    format!("style-src '{}'; script-src '{}'", hash_for_policy(STYLE), hash_for_policy(&SCRIPT))
 });

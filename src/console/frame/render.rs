@@ -243,7 +243,7 @@ impl VisitParts {
         let frame = context! {
             t => minijinja::Value::from_object(ConsoleTexts(language)),
             style => STYLE,
-            script => SCRIPT,
+            script => SCRIPT.as_str(),
             problem => Serde(problem.map(|problem| &problem.body)),
             side_bar => Serde(SideBar::of(self)),
         };
