@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log"
 	"net/http"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -41,7 +42,8 @@ func DiscoverKeys(issuer string, cooldown time.Duration) (*KeyCache, error) {
 	var discovery struct {
 		URL string `json:"jwks_uri"`
 	}
-	if err := getJSON(issuer+"/.well-known/openid-configuration", &discovery); err != nil {
+	base := strings.TrimSuffix(issuer, "/")
+	if err := getJSON(base+"/.well-known/openid-configuration", &discovery); err != nil {
 		return nil, err
 	}
 	return &KeyCache{url: discovery.URL, cooldown: cooldown, refreshAfter: 10 * time.Minute, keepFor: 24 * time.Hour}, nil

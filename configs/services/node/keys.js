@@ -21,7 +21,8 @@ async function getJson(url) {
  * @returns {Promise<import('jose').JWTVerifyGetKey>}
  */
 export async function discoverKeys(issuer, timing = TIMING) {
-  const url = (await getJson(`${issuer}/.well-known/openid-configuration`)).jwks_uri
+  const base = issuer.replace(/\/$/, '')
+  const url = (await getJson(`${base}/.well-known/openid-configuration`)).jwks_uri
   let keys = createLocalJWKSet({ keys: [] })
   let [fetchedAt, nextFetch, lastFailed] = [-Infinity, 0, false]
   /** @type {Promise<void> | undefined} */

@@ -31,7 +31,8 @@ class KeyCache:
     """Holds the issuer's public keys."""
 
     def __init__(self, issuer: str, timing: Timing) -> None:
-        self._url = get_json(f"{issuer}/.well-known/openid-configuration")["jwks_uri"]
+        base = issuer.removesuffix("/")
+        self._url = get_json(f"{base}/.well-known/openid-configuration")["jwks_uri"]
         self._timing = timing
         # One value, so that other threads never see the keys with the time of another fetch.
         self._current: tuple[float, dict[str | None, jwt.PyJWK]] = (0, {})

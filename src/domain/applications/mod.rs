@@ -173,13 +173,14 @@ impl ApplicationValues<'_> {
         let provider = self.provider;
         let endpoint = |path: &str| format!("{}{path}", provider.endpoints);
         let quoted: Vec<String> = self.scopes.iter().map(|scope| format!("\"{scope}\"")).collect();
-        let values: [(&str, &str); 12] = [
+        let values: [(&str, &str); 13] = [
             ("<url>", self.url),
             ("<client>", self.client),
             ("<secret>", self.secret),
             ("<scopes>", &self.scopes.join(" ")),
             ("<scopes,>", &self.scopes.join(",")),
             ("<\"scopes\">", &quoted.join(", ")),
+            ("<issuer>/", &format!("{}/", provider.issuer.trim_end_matches('/'))),
             ("<issuer>", &provider.issuer),
             ("<issuer-host>", authority(&provider.issuer)),
             ("<authorize>", &endpoint("/oauth2/authorize")),

@@ -121,6 +121,6 @@ fn realm_of(entry: &TenantEntry) -> Option<(String, &Slug)> {
     let issuer = settings.issuer_override.as_deref().filter(|_| settings.issuer_mode == IssuerMode::Path)?;
     let (_, location) = issuer.split_once("://")?;
     let (authority, path) = location.split_at(location.find('/')?);
-    let path = RealmPath::parse(path).filter(|path| path.endpoint.is_empty())?;
+    let path = RealmPath::parse(path).filter(|path| path.endpoint.is_empty() && !issuer.ends_with('/'))?;
     Some((path.key_at(authority)?, &entry.tenant.slug))
 }

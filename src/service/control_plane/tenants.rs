@@ -10,7 +10,7 @@ use hellojohn_control::{Command, Outcome, Reject, Slug, TenantEntry, View};
 use super::checks::login_settings::check_passkey_domain;
 use super::checks::saml_settings::{generate_keys, metadata_bytes};
 use super::checks::tenant_admin_rules;
-use super::checks::tenant_rules::{TenantRules, check_dsn_is_known_to_all};
+use super::checks::tenant_rules::{TenantRules, check_dsn_is_known_to_all, check_issuer_is_known_to_all};
 use super::keys::check_known_to_all;
 use super::new_documents::{complete_tenant, defaults_of_new_tenants};
 use super::{CHECKED_ATTEMPTS, ControlPlaneService, unexpected};
@@ -135,6 +135,7 @@ impl ControlPlaneService {
         let current = view.tenant(slug).map(|entry| entry.tenant.as_ref());
         self.installation(view.global_issuer()).check(slug, &input, current)?;
         check_dsn_is_known_to_all(&input, view.format())?;
+        check_issuer_is_known_to_all(&input, view.format())?;
         let patch = self.sealing.seal_patch(slug, input).map_err(refusals::from_seal_failure)?;
         let base = current.cloned().unwrap_or_else(|| Tenant::new(slug.clone(), self.plane.now()));
         base.merged(&patch, view.format())
@@ -204,6 +205,7 @@ impl ControlPlaneService {
         let current = view.tenant(slug).map(|entry| entry.tenant.as_ref());
         self.installation(view.global_issuer()).check(slug, &input, current)?;
         check_dsn_is_known_to_all(&input, view.format())?;
+        check_issuer_is_known_to_all(&input, view.format())?;
         let wanted_algs = wanted_algs(&input);
         for alg in wanted_algs.iter().flatten() {
             check_known_to_all(*alg, view.format())?;

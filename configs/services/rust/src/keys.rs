@@ -43,7 +43,8 @@ struct Discovery {
 
 impl KeyCache {
     pub async fn discover(issuer: &str, timing: Timing) -> reqwest::Result<Self> {
-        let discovery: Discovery = get_json(&format!("{issuer}/.well-known/openid-configuration")).await?;
+        let base = issuer.trim_end_matches('/');
+        let discovery: Discovery = get_json(&format!("{base}/.well-known/openid-configuration")).await?;
         let fetches = Mutex::new(Fetches { next: Instant::now(), last_failed: false });
         Ok(Self { url: discovery.jwks_uri, timing, current: RwLock::new(None), fetches })
     }

@@ -318,9 +318,12 @@ impl TenantSettings {
     }
 
     /// Checks the rules that concern several members, or a member beyond its type.
-    pub(super) fn check_rules(&self, errors: &mut DocumentErrors) {
-        if self.issuer_override.as_ref().is_some_and(|url| url.ends_with('/') || url.contains('?')) {
+    pub(super) fn check_rules(&self, format: u16, errors: &mut DocumentErrors) {
+        let issuer = self.issuer_override.as_deref().unwrap_or_default();
+        if format < PRODUCTS_FORMAT && (issuer.ends_with('/') || issuer.contains('?')) {
             errors.add("settings.issuerOverride", "invalid_url", "must not end in '/' or have a query");
+        } else if issuer.contains('?') {
+            errors.add("settings.issuerOverride", "invalid_url", "must not have a query");
         }
         self.check_public_url(errors);
         if self.smtp.as_ref().is_some_and(|smtp| smtp.oauth.is_some() && smtp.username.is_none()) {

@@ -138,16 +138,16 @@ impl Tenant {
             tenant.settings.finish_merge(&self.settings, settings, format, &mut errors);
         }
         tenant.settings.check_source_counts(format, &mut errors);
-        tenant.narrowed(&tenant.sources_to_check(self)).check_document(&mut errors);
+        tenant.narrowed(&tenant.sources_to_check(self)).check_document(format, &mut errors);
         tenant.finish_groups(self, &mut errors);
         errors.into_result()?;
         Ok(tenant)
     }
 
     /// Checks the members and the rules between them, with every source that this value has.
-    pub(crate) fn check_document(&self, errors: &mut DocumentErrors) {
+    pub(crate) fn check_document(&self, format: u16, errors: &mut DocumentErrors) {
         self.check_members("", errors);
-        self.settings.check_rules(errors);
+        self.settings.check_rules(format, errors);
     }
 
     /// The sources that may have become invalid since `before`. A rule between a source and another setting belongs here.

@@ -34,7 +34,7 @@ impl Machine {
             image.tenant.merged(&TenantPatch::default(), self.state.format()).map_err(invalid)?;
         // A merge checks only those sources of organizations that it changes.
         let mut errors = DocumentErrors::default();
-        tenant.check_document(&mut errors);
+        tenant.check_document(self.state.format(), &mut errors);
         errors.into_result().map_err(invalid)?;
         self.check_issuer_is_free(&tenant)?;
         self.claim_host(&tenant)?;

@@ -22,6 +22,11 @@ use crate::state::{TenantEntry, client_name, scopes_name, tenant_name};
 use crate::validate::DocumentErrors;
 use crate::{Slug, Timestamp, limits};
 
+/// `issuerOverride` without a final slash. Both spellings have one discovery document (OpenID Connect Discovery §4.1).
+fn discovery_base(tenant: &Tenant) -> Option<&str> {
+    tenant.settings.issuer_override.as_deref().map(|issuer| issuer.trim_end_matches('/'))
+}
+
 impl Machine {
     pub(super) fn put_tenant(
         &mut self,
@@ -113,12 +118,11 @@ impl Machine {
 
     /// Two tenants under one issuer could sign for each other's users.
     pub(super) fn check_issuer_is_free(&self, tenant: &Tenant) -> Result<(), Reject> {
-        let Some(issuer) = &tenant.settings.issuer_override else { return Ok(()) };
+        let Some(issuer) = discovery_base(tenant) else { return Ok(()) };
         let mut others = self.state.tenants.values().filter(|entry| entry.tenant.slug != tenant.slug);
         let mut errors = DocumentErrors::default();
         let has_it = |other: &Tenant| {
-            [other.settings.issuer_override.as_ref(), other.settings.public_url.as_ref()]
-                .contains(&Some(issuer))
+            [discovery_base(other), other.settings.public_url.as_deref()].contains(&Some(issuer))
         };
         if let Some(other) = others.find(|other| has_it(&other.tenant)) {
             let message = format!("is the issuer of tenant {} already", other.tenant.slug);
@@ -132,7 +136,7 @@ impl Machine {
         let Some(host) = tenant.settings.public_host() else { return Ok(()) };
         let owner = self.state.hosts.insert(host.to_owned(), tenant.slug.clone());
         let same_issuer = self.state.tenants.values().map(|entry| &entry.tenant).find(|other| {
-            other.slug != tenant.slug && other.settings.issuer_override == tenant.settings.public_url
+            other.slug != tenant.slug && discovery_base(other) == tenant.settings.public_url.as_deref()
         });
         let mut errors = DocumentErrors::default();
         if let Some(other) = owner.as_ref().or(same_issuer.map(|other| &other.slug)) {

@@ -8,7 +8,7 @@ use hellojohn_config::value::net::{Host, Network};
 use hellojohn_config::value::url::BaseUrl;
 use hellojohn_control::Slug;
 use hellojohn_control::documents::{IssuerMode, SettingsPatch, Tenant, TenantStatus};
-use hellojohn_control::format::{APPLICATIONS_FORMAT, OWN_CA_FORMAT};
+use hellojohn_control::format::{APPLICATIONS_FORMAT, OWN_CA_FORMAT, PRODUCTS_FORMAT};
 use hellojohn_crypto::secret::SecretString;
 use hellojohn_domain::login::first_factor::{FirstFactor, PASSWORD};
 use hellojohn_store::dsn::Dsn;
@@ -278,6 +278,20 @@ fn check_networks(settings: &SettingsPatch<SecretString>) -> Result<()> {
     }
 }
 
+/// The state machine refuses such an issuer too, but in the words of version 0.3, which never accepts it.
+///
+/// # Errors
+/// `upgrade_pending`.
+pub(crate) fn check_issuer_is_known_to_all(input: &TenantInput, format: u16) -> Result<()> {
+    let issuer = input.settings.as_set().and_then(|settings| settings.issuer_override.as_set());
+    if format < PRODUCTS_FORMAT && issuer.is_some_and(|issuer| issuer.ends_with('/')) {
+        let detail =
+            "older nodes refuse an issuerOverride that ends in '/'; set it when the upgrade is complete";
+        return Err(Error::new(Code::UpgradePending).detail(detail));
+    }
+    Ok(())
+}
+
 /// The state machine refuses these issuers too, but must keep the words of version 0.2, which ask for an https URL.
 fn check_trust_domains(settings: &SettingsPatch<SecretString>, current: Option<&Tenant>) -> Result<()> {
     for (name, patch) in changed(&settings.workload_issuers) {
@@ -311,6 +325,15 @@ mod tests {
             serde_json::from_value(json!({"settings": {"userStore": {"dsn": dsn}}})).unwrap();
         assert!(check_dsn_is_known_to_all(&input, OWN_CA_FORMAT - 1).is_err());
         assert!(check_dsn_is_known_to_all(&input, OWN_CA_FORMAT).is_ok());
+    }
+
+    #[test]
+    fn an_issuer_with_a_final_slash_needs_its_format() {
+        let patch = json!({"settings": {"issuerOverride": "https://login.acme.example/"}});
+        let input: TenantInput = serde_json::from_value(patch).unwrap();
+        let too_early = check_issuer_is_known_to_all(&input, PRODUCTS_FORMAT - 1);
+        assert_eq!(too_early.unwrap_err().code(), Code::UpgradePending);
+        assert!(check_issuer_is_known_to_all(&input, PRODUCTS_FORMAT).is_ok());
     }
 
     /// The field and the code of the refusal of `patch`, if it is refused.

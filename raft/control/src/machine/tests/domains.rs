@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 
 use super::support::{ACME, client_id, finding, findings, raised, slug};
-use crate::format::{ACCESS_FORMAT, APPLICATIONS_FORMAT};
+use crate::format::{ACCESS_FORMAT, APPLICATIONS_FORMAT, CLAIMS_FORMAT, PRODUCTS_FORMAT};
 use crate::{Command, Issuer, Machine, Reject};
 
 const FIELD: &str = "settings.publicUrl";
@@ -39,6 +39,26 @@ fn a_domain_is_a_secure_origin_with_a_name_and_becomes_the_issuer() {
         assert_eq!(document["issuer"], issuer);
         assert_eq!(document["jwks_uri"], format!("{URL}/.well-known/jwks/acme.json"));
     }
+}
+
+#[test]
+fn an_issuer_can_end_in_a_slash_and_both_spellings_belong_to_one_tenant() {
+    const ISSUER: &str = "settings.issuerOverride";
+    let issuer = |url: &str| json!({"settings": {"issuerMode": "path", "issuerOverride": url}});
+    let with_slash = format!("{URL}/");
+    let too_early = raised(&[CLAIMS_FORMAT]).try_tenant(ACME, issuer(&with_slash));
+    assert_eq!(findings(too_early), finding(ISSUER, "invalid_url"), "as older nodes decide");
+
+    let mut machine = raised(&[PRODUCTS_FORMAT]);
+    machine.path_tenant(ACME);
+    machine.path_tenant("globex");
+    machine.tenant(ACME, issuer(&with_slash));
+    let view = machine.view();
+    assert_eq!(view.issuer_of(view.tenant(&slug(ACME)).unwrap()), with_slash);
+    assert_eq!(findings(machine.try_tenant("globex", issuer(URL))), finding(ISSUER, "issuer_in_use"));
+    assert_eq!(findings(machine.try_tenant("globex", at(URL))), finding(FIELD, "domain_in_use"));
+    let with_query = machine.try_tenant(ACME, issuer("https://login.acme.example/?a"));
+    assert_eq!(findings(with_query), finding(ISSUER, "invalid_url"));
 }
 
 #[test]
