@@ -4,6 +4,7 @@ use std::borrow::Cow;
 use std::fmt;
 use std::str::FromStr;
 
+use hellojohn_control::documents::Client;
 use serde::{Deserialize, Deserializer, de};
 use url::form_urlencoded;
 
@@ -50,10 +51,12 @@ impl ReturnTo {
     }
 
     /// The resource indicators of the authorization request that this path repeats.
-    pub fn requested_resources(&self) -> Vec<String> {
+    pub fn requested_resources(&self, client: Option<&Client>) -> Vec<String> {
         let request = self.0.split_once('?').filter(|(path, _)| path.ends_with("/oauth2/authorize"));
         let pairs = form_urlencoded::parse(request.map_or("", |(_, query)| query).as_bytes());
-        pairs.filter(|(name, _)| name == "resource").map(|(_, value)| value.into_owned()).collect()
+        let names_api =
+            |name: &str| client.map_or(name == "resource", |client| client.is_resource_parameter(name));
+        pairs.filter(|(name, _)| names_api(name)).map(|(_, value)| value.into_owned()).collect()
     }
 
     /// The organization that the request in this path names, or that the user has chosen for it.

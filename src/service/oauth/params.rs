@@ -1,6 +1,7 @@
 //! Request parameters from a query or a form. Each may come once, and an empty one counts as missing (RFC 6749
 //! §3.1).
 
+use hellojohn_control::documents::Client;
 use hellojohn_crypto::secret::SecretString;
 
 /// Most parameters of a request.
@@ -64,6 +65,13 @@ impl Params {
     pub fn resources(&self) -> impl Iterator<Item = &str> {
         let resources = self.0.iter().filter(|(name, _)| name == RESOURCE).map(|(_, value)| value.expose());
         resources.filter(|value| !value.is_empty())
+    }
+
+    /// As [`Self::resources`], and `audience` if that names an API for this client.
+    pub(crate) fn resources_of<'a>(&'a self, client: &'a Client) -> impl Iterator<Item = &'a str> {
+        let named =
+            self.iter().filter(move |(name, value)| client.is_resource_parameter(name) && !value.is_empty());
+        named.map(|(_, value)| value)
     }
 
     /// All parameters in the order of the request.

@@ -145,7 +145,7 @@ fn refusal(text: String) -> Error {
 /// `invalid_target`.
 pub(super) fn parse_resources(params: &Params, entry: &TenantEntry, client: &Client) -> Result<Vec<String>> {
     let mut resources: Vec<String> = Vec::new();
-    for resource in params.resources() {
+    for resource in params.resources_of(client) {
         let Some(resource) = find_allowed(&entry.tenant, client, resource) else {
             return Err(Error::new(Code::InvalidTarget).detail(
                 "the client may not ask for this resource: compare it with the URLs of the tenant's APIs, and add it to \

@@ -1,5 +1,7 @@
 //! What a client's `exceptions` allow, and the response mode `fragment`.
 
+mod audience;
+
 use std::time::Duration;
 
 use hellojohn_control::ClientId;

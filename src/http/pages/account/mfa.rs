@@ -7,7 +7,6 @@ use axum::http::StatusCode;
 use axum::response::Response;
 use hellojohn_crypto::webauthn::PasskeyAnswer;
 use hellojohn_domain::factors::mfa::TotpCode;
-use hellojohn_domain::login::return_to::ReturnTo;
 use hellojohn_service::audit::Requester;
 use hellojohn_service::oauth::Params;
 use hellojohn_service::own_account::{MfaSetupGoal, MfaSetupStep, OwnAccountService};
@@ -67,7 +66,7 @@ fn next_url(AccountPage { request, tenant, .. }: &AccountPage) -> String {
 }
 
 fn goal_of(page: &AccountPage) -> MfaSetupGoal<'_> {
-    let resources = page.request.return_to.as_ref().map(ReturnTo::requested_resources);
+    let resources = page.request.return_to.as_ref().map(|to| to.requested_resources(page.tenant.client()));
     let organization =
         page.request.return_to.as_ref().and_then(|to| to.requested_organization(page.login.user.id));
     // A request that only prefers MFA comes here when a rule demands it too.

@@ -32,17 +32,9 @@ use crate::{Code, Error, Result};
 
 const LIFETIME: Duration = Duration::from_secs(10 * 60);
 const POLL_SECONDS: u16 = 5;
-/// The parameters of a device that its authorization request keeps.
-const KEPT: [&str; 8] = [
-    "scope",
-    "resource",
-    "nonce",
-    "code_challenge",
-    "code_challenge_method",
-    "acr_values",
-    "max_age",
-    "organization",
-];
+/// The parameters of a device that its authorization request keeps, beside those that name an API.
+const KEPT: [&str; 7] =
+    ["scope", "nonce", "code_challenge", "code_challenge_method", "acr_values", "max_age", "organization"];
 const MAX_QUERY_BYTES: usize = 2048;
 const USER_CODE_PARAM: &str = "hj_user_code";
 const SIGNATURE_PARAM: &str = "hj_device";
@@ -206,7 +198,11 @@ fn authorization_query(
         ("response_type", "code"),
         ("prompt", "consent"),
     ];
-    pairs.extend(params.iter().filter(|(name, _)| KEPT.contains(name)));
+    pairs.extend(
+        params
+            .iter()
+            .filter(|(name, _)| KEPT.contains(name) || tenant_client.client.is_resource_parameter(name)),
+    );
     let query = Serializer::new(String::new()).extend_pairs(&pairs).finish();
     if query.len() > MAX_QUERY_BYTES {
         return Err(invalid_parameter(format!(

@@ -137,7 +137,7 @@ impl OAuthService {
                         &tenant_client.client,
                         params.get("scope"),
                     )?,
-                    resources: params.resources().map(str::to_owned).collect(),
+                    resources: params.resources_of(&tenant_client.client).map(str::to_owned).collect(),
                 };
                 let exchange = RefreshRequest {
                     token: token.clone(),

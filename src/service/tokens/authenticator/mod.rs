@@ -249,9 +249,12 @@ impl Authenticator {
         let view = self.plane.view();
         let token = UnverifiedToken::parse(bearer).map_err(token_refused)?;
         let mut verified = verify_for_any_audience(&view, token, self.clock.now())?;
-        // MCP makes an agent name a resource in every request, so it has no other token for userinfo.
+        // MCP makes an agent name a resource in every request, so it has no other token for userinfo. Auth0's libraries
+        // have none either.
         let client = verified.entry.clients.get(verified.claims.client_id.as_str());
-        if !(point == AccessPoint::Userinfo && client.is_some_and(|client| client.is_agent())) {
+        if !(point == AccessPoint::Userinfo
+            && client.is_some_and(|client| client.is_agent() || client.sends_audience()))
+        {
             check_is_for_us(&verified.claims).map_err(|error| {
                 if point == AccessPoint::Userinfo { error.detail(FOR_AN_API) } else { error }
             })?;

@@ -3,7 +3,7 @@
 use crate::documents::Client;
 use crate::documents::declaration::declare::object;
 use crate::documents::declaration::value::TextRule;
-use crate::format::CLAIMS_FORMAT;
+use crate::format::{CLAIMS_FORMAT, PRODUCTS_FORMAT};
 
 object! {
     /// Exceptions from the usual rules, for an application that has moved from another identity provider.
@@ -21,6 +21,9 @@ object! {
         /// Whether the client may send a user's password to the token endpoint (RFC 6749 §4.3). Users who need MFA or
         /// another step cannot log in this way. Turning it off ends the sessions that it started. Default: false.
         RecentLogin password_grant / "passwordGrant": bool = false, since CLAIMS_FORMAT;
+        /// Whether the parameter `audience` names an API, as `resource` does. The client's tokens for an API then also work
+        /// at the userinfo endpoint, as at Auth0. Default: false.
+        RecentLogin audience_parameter / "audienceParameter": bool = false, since PRODUCTS_FORMAT;
     }
 }
 
@@ -28,5 +31,15 @@ impl Client {
     /// Whether the client has `exceptions.password_grant`.
     pub fn allows_password_grant(&self) -> bool {
         self.exceptions.as_ref().is_some_and(|exceptions| exceptions.password_grant)
+    }
+
+    /// Whether the client has `exceptions.audience_parameter`.
+    pub fn sends_audience(&self) -> bool {
+        self.exceptions.as_ref().is_some_and(|exceptions| exceptions.audience_parameter)
+    }
+
+    /// Whether this parameter of the client's requests names an API (RFC 8707 §2).
+    pub fn is_resource_parameter(&self, name: &str) -> bool {
+        name == "resource" || (name == "audience" && self.sends_audience())
     }
 }
