@@ -244,6 +244,7 @@ const PLACES: &[FieldPlace] = &[
             ("exceptions.post_logout_redirect_uris", &[Redirects]),
             ("exceptions.short_secret", &[Confidential]),
             ("exceptions.password_grant", &[OAuth]),
+            ("exceptions.former_subject", &[OAuth]),
             ("exceptions.audience_parameter", &[OAuth]),
             ("exceptions", &[Any]),
         ],

@@ -16,8 +16,9 @@ pub struct LogoutClaims {
     pub exp: i64,
     /// Id of the token.
     pub jti: String,
-    /// The user's id.
-    pub sub: String,
+    /// The user, as in the client's ID tokens. Absent if that is no longer known.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub sub: Option<String>,
     /// The ended session, by the `sid` of its ID tokens.
     pub sid: String,
     /// The event; see [`logout_event`].

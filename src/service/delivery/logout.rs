@@ -9,12 +9,14 @@ use std::time::Duration;
 use hellojohn_connectors::outbound::OutboundClient;
 use hellojohn_control::documents::Client;
 use hellojohn_control::{ClientId, Slug, TenantEntry, Timestamp, View};
+use hellojohn_domain::accounts::user::UserId;
 use hellojohn_domain::sessions::refresh_token::FamilyId;
 use hellojohn_store::Database;
 use hellojohn_store::pg::delivery::outbox::{LogoutNotice, NotifiedClient, Taken};
 
 use super::outbox::{Failure, Lane, MessageSender, Outbox, Pace};
 use crate::tokens::TokenIssuer;
+use crate::tokens::subjects::{is_derived, subject_for};
 use crate::user_store::{OutboxSignal, UserStores};
 use crate::{Error, Result};
 
@@ -54,6 +56,16 @@ impl LogoutReceiver {
         let client = entry.clients.get(&ClientId::parse(&of.client_id).ok()?)?;
         let uri = client.backchannel_logout_uri.clone().filter(|_| client.id == of.client_uuid)?;
         Some(Self { entry: Arc::clone(entry), client: Arc::clone(client), uri })
+    }
+
+    /// `None` for the former id of a deleted user. The client then finds the session by `sid` alone (§2.4).
+    async fn read_subject(&self, stores: &UserStores, id: UserId) -> Result<Option<String>> {
+        if !(self.client.keeps_former_subjects() && is_derived(id)) {
+            return Ok(Some(id.to_string()));
+        }
+        let mut work = stores.read(&self.entry.tenant).await?;
+        let user = work.users().find_by_id(id).await?;
+        Ok(user.map(|user| subject_for(&self.entry, &self.client, &user)))
     }
 }
 
@@ -108,8 +120,9 @@ impl MessageSender for LogoutSender {
         notice: &Taken<LogoutNotice>,
     ) -> std::result::Result<(), Failure> {
         let LogoutReceiver { entry, client, uri } = to;
-        let whose = (notice.message.user, notice.message.session);
         let failed = |error: Error| Failure::Unreachable(format!("no logout token: {error:?}"));
+        let subject = Box::pin(to.read_subject(stores, notice.message.user)).await.map_err(failed)?;
+        let whose = (subject, notice.message.session);
         let token = self.tokens.logout_token(view, entry, client, whose, stores.now()).map_err(failed)?;
         let call = self.outbound.post(uri, &[("logout_token", token.expose())]);
         let answer = match call {

@@ -22,6 +22,7 @@ use crate::sessions::api_keys::CheckedApiKey;
 use crate::sessions::presented_token::{KnownToken, TokenStanding};
 use crate::sessions::start::may_refresh;
 use crate::tokens::dpop::token_type_of;
+use crate::tokens::subjects::subject_for;
 use crate::tokens::{renew_organization_claims, user_claims};
 use crate::{Code, Error, Result};
 
@@ -267,7 +268,7 @@ impl OAuthService {
             username: user_claims::preferred_username(entry, &user),
             exp: Some(unused.expires_at.secs()),
             iat: Some(unused.issued_at.secs()),
-            sub: Some(family.user_id.to_string()),
+            sub: Some(subject_for(entry, client, &user)),
             iss: Some(view.issuer_of(entry)),
             tid: Some(family.tenant.as_str().to_owned()),
             sid: Some(family.id.to_string()),

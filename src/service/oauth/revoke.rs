@@ -11,6 +11,7 @@ use super::{OAuthService, TenantHint};
 use crate::access::PresentedClient;
 use crate::audit::{AccountAction, AccountEvent, AuditOutcome, Requester};
 use crate::request::login_target::TenantClient;
+use crate::tokens::subjects::user_of_subject;
 use crate::{Code, Error, Result};
 
 impl OAuthService {
@@ -140,8 +141,8 @@ impl OAuthService {
         let end = hellojohn_control::Timestamp::from_secs(claims.exp);
         work.denied_jtis().insert(&claims.jti, end).await?;
         let target = claims.sid.as_deref().and_then(|sid| sid.parse().ok());
-        let event =
-            AccountEvent { actor: claims.sub.parse().ok(), target, ..event(requester, tenant_client) };
+        let actor = claims.sid.is_some().then(|| user_of_subject(tenant, &claims.sub));
+        let event = AccountEvent { actor, target, ..event(requester, tenant_client) };
         self.0.stores.commit_with_audit(work, &[event]).await
     }
 }

@@ -16,6 +16,7 @@ use super::{Introspection, IntrospectionCaller, OAuthService, TenantHint};
 use crate::access::{ClientProof, OrganizationClaims, PresentedClient, check_account, check_tenant};
 use crate::tokens::dpop::check_bearer_use;
 use crate::tokens::rights_claims::RightsClaims;
+use crate::tokens::subjects::user_of_subject;
 use crate::{AdminRights, AdminTask, Code, Error, Result};
 
 /// What an access token may do.
@@ -69,7 +70,8 @@ impl OAuthService {
         let entry = token.tid.as_deref().and_then(|tid| view.tenant(&Slug::parse(tid).ok()?));
         let client = entry.zip(token.client_id.as_deref()).and_then(|(entry, id)| entry.clients.get(id));
         // Without a session the subject is a client, whose name can look like the id of a user.
-        let user = token.sid.as_ref().and(token.sub.as_deref()).and_then(|sub| sub.parse::<UserId>().ok());
+        let subject = token.sid.as_ref().and(token.sub.as_deref());
+        let user = token.tid.as_deref().zip(subject).map(|(tenant, sub)| user_of_subject(tenant, sub));
         let (Some(entry), Some(client)) = (entry, client) else { return Ok(TokenRights::default()) };
         // An organization's key has neither the roles of a user nor those of its client.
         if token.sub.as_deref().and_then(OrganizationKey::id_in_subject).is_some() {

@@ -39,7 +39,7 @@ impl OAuthService {
         let client = principal.client_id.as_deref().and_then(|client_id| entry.clients.get(client_id));
         let client = client.ok_or_else(|| Error::internal("a live token is of an unknown client"))?;
         let claims = RightsClaims::of(&entry, client, &scope);
-        let mut told = user_claims::userinfo(&entry, &scope, &user, claims.of_user(&rights, &user));
+        let mut told = user_claims::userinfo(&entry, client, &scope, &user, claims.of_user(&rights, &user));
         if claims.lists_organizations {
             let read = async {
                 let mut work = self.0.stores.read(&entry.tenant).await?;

@@ -6,6 +6,7 @@ use hellojohn_crypto::jwt::{IdClaims, TokenType, at_hash};
 use hellojohn_crypto::secret::SecretString;
 use serde_json::{Map, Value};
 
+use super::subjects::subject_for;
 use super::{AccessToken, AuthorizedGrant, IssueError, TokenIssuer, acr_of, default_alg, user_claims};
 
 /// The scope that asks for an ID token (OpenID Connect Core §3.1.2.1).
@@ -56,7 +57,7 @@ pub(super) fn id_claims(
     let client_id = client.public_id().to_owned();
     Some(IdClaims {
         iss: view.issuer_of(entry),
-        sub: user.id.to_string(),
+        sub: subject_for(entry, client, user),
         aud: client_id.clone(),
         azp: client_id,
         exp: expires_at.secs(),

@@ -6,7 +6,6 @@ use hellojohn_control::documents::Client;
 use hellojohn_control::{TenantEntry, Timestamp, View};
 use hellojohn_crypto::jwt::{LogoutClaims, TokenType, logout_event};
 use hellojohn_crypto::secret::SecretString;
-use hellojohn_domain::accounts::user::UserId;
 use hellojohn_domain::runtime::rng;
 use hellojohn_domain::sessions::refresh_token::FamilyId;
 
@@ -27,7 +26,7 @@ impl TokenIssuer {
         view: &View,
         entry: &TenantEntry,
         client: &Client,
-        (user, session): (UserId, FamilyId),
+        (subject, session): (Option<String>, FamilyId),
         now: Timestamp,
     ) -> Result<SecretString> {
         let claims = LogoutClaims {
@@ -36,7 +35,7 @@ impl TokenIssuer {
             iat: now.secs(),
             exp: now.plus(LIFE).secs(),
             jti: rng::uuid(self.rng.as_ref()).to_string(),
-            sub: user.to_string(),
+            sub: subject,
             sid: session.to_string(),
             events: logout_event(),
         };

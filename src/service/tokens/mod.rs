@@ -28,6 +28,7 @@ mod preview;
 mod refresh_cookie;
 pub(super) mod rights_claims;
 pub(super) mod source_values;
+pub(super) mod subjects;
 pub(super) mod user_claims;
 
 use std::collections::BTreeSet;
@@ -448,7 +449,7 @@ impl TokenIssuer {
             .map(|_| grant.role_claims.clone().with_organization_of(grant.allowed));
         AccessClaims {
             iss: grant.view.issuer_of(grant.entry),
-            sub: grant.user.id.to_string(),
+            sub: subjects::subject_for(grant.entry, grant.client, grant.user),
             aud: audience(grant.allowed, &client_id),
             azp: Some(client_id.clone()),
             client_id,

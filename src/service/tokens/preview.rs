@@ -28,8 +28,13 @@ impl TokenIssuer {
         rights.extend(list);
         if let Some(id) = id_claims(grant, in_id_token, "", expires_at, now) {
             preview.id_token = Some(unsigned(&id));
-            preview.userinfo =
-                Some(user_claims::userinfo(grant.entry, grant.allowed.scope(), grant.user, rights));
+            preview.userinfo = Some(user_claims::userinfo(
+                grant.entry,
+                grant.client,
+                grant.allowed.scope(),
+                grant.user,
+                rights,
+            ));
         }
     }
 }

@@ -1,11 +1,12 @@
 //! Claims about a user, by scope (OpenID Connect Core §5.1, §5.4).
 
-use hellojohn_control::documents::{ClientDefaults, UserField};
+use hellojohn_control::documents::{Client, ClientDefaults, UserField};
 use hellojohn_control::{ScopeName, TenantEntry};
 use hellojohn_domain::accounts::user::User;
 use serde_json::{Map, Value, json};
 
 use super::source_values::user_field;
+use super::subjects::subject_for;
 
 /// Claims about the token itself. A user's attribute cannot replace them.
 const RESERVED: [&str; 22] = [
@@ -36,6 +37,7 @@ const RESERVED: [&str; 22] = [
 /// The response of userinfo: `sub`, `rights`, and all claims of the granted scopes that the account has a value for.
 pub(crate) fn userinfo(
     entry: &TenantEntry,
+    client: &Client,
     scope: &[ScopeName],
     user: &User,
     rights: Map<String, Value>,
@@ -44,7 +46,7 @@ pub(crate) fn userinfo(
         standard_claim(name, entry, user).or_else(|| tenant_attribute(name, user))
     });
     claims.extend(rights);
-    claims.insert("sub".to_owned(), Value::from(user.id.to_string()));
+    claims.insert("sub".to_owned(), Value::from(subject_for(entry, client, user)));
     claims
 }
 

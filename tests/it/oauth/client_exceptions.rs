@@ -1,6 +1,7 @@
 //! What a client's `exceptions` allow, and the response mode `fragment`.
 
 mod audience;
+mod former_subject;
 
 use std::time::Duration;
 

@@ -10,6 +10,7 @@ use hellojohn_domain::sessions::refresh_token::FamilyId;
 use super::request::invalid_parameter;
 use crate::oauth::OAuthService;
 use crate::request::login_target::TenantClient;
+use crate::tokens::subjects::user_of_subject;
 use crate::{Error, Result};
 
 /// The user and the organization in an ID token that this client got from this tenant.
@@ -22,9 +23,9 @@ pub(super) fn hinted_login(
 ) -> Result<(UserId, Option<OrganizationId>)> {
     let hint = verify_hint(&tenant_client.view, &tenant_client.entry, token).ok();
     let hint = hint.filter(|hint| hint.aud == tenant_client.client.public_id());
-    let login = hint.and_then(|hint| {
+    let login = hint.map(|hint| {
         let organization = hint.org_id.as_str().and_then(|id| OrganizationId::parse(id).ok());
-        Some((hint.sub.parse::<UserId>().ok()?, organization))
+        (user_of_subject(&hint.tid, &hint.sub), organization)
     });
     login.ok_or_else(|| {
         invalid_parameter("id_token_hint is no ID token of this client: have the application send its latest")
@@ -56,14 +57,15 @@ impl LogoutHint {
     /// The user and the session that the token names, while it is valid.
     pub(crate) fn live_session(&self, now: Timestamp) -> Option<(UserId, FamilyId)> {
         let hint = self.proven.as_ref().filter(|hint| now.secs() < hint.exp)?;
-        Some((hint.sub.parse().ok()?, FamilyId(hint.sid.parse().ok()?)))
+        Some((user_of_subject(&hint.tid, &hint.sub), FamilyId(hint.sid.parse().ok()?)))
     }
 
     /// Whether the token was issued in this session to this user.
     pub(crate) fn is_of(&self, session: &BrowserSession) -> bool {
         self.tenant == session.tenant
             && self.proven.as_ref().is_some_and(|hint| {
-                hint.sub == session.user_id.to_string() && hint.sid == session.sid.to_string()
+                user_of_subject(&hint.tid, &hint.sub) == session.user_id
+                    && hint.sid == session.sid.to_string()
             })
     }
 }

@@ -16,6 +16,7 @@ use crate::access::longest_login_age;
 use crate::oauth::grants::device::device_user_code;
 use crate::oauth::{Params, scope};
 use crate::request::login_target::TenantClient;
+use crate::tokens::subjects::user_of_subject;
 use crate::{Code, Error, Result};
 
 /// Longest nonce, in bytes.
@@ -135,7 +136,11 @@ impl AuthorizationRequest {
             max_age: longest_login_age(Some(client), max_age, is_privileged),
             is_privileged,
             two_factors: parse_two_factors(params, &asked)?,
-            expected_user: parse_expected_user(hint.map(|(user, _)| user), asked.sub.as_deref())?,
+            expected_user: parse_expected_user(
+                tenant_client,
+                hint.map(|(user, _)| user),
+                asked.sub.as_deref(),
+            )?,
             organization: parse_organization(params, client)?,
             hinted_organization: hint.and_then(|(_, organization)| organization),
         })
@@ -172,9 +177,17 @@ fn parse_two_factors(params: &Params, asked: &LoginConditions) -> Result<TwoFact
 }
 
 /// The user that the client expects. Both parameters must name the same one.
-fn parse_expected_user(hinted: Option<UserId>, sub: Option<&str>) -> Result<Option<UserId>> {
+fn parse_expected_user(
+    tenant_client: &TenantClient,
+    hinted: Option<UserId>,
+    sub: Option<&str>,
+) -> Result<Option<UserId>> {
     let Some(sub) = sub else { return Ok(hinted) };
-    let named: UserId = sub.parse().map_err(|_| another_user_expected().context("sub is nobody's"))?;
+    let named = if tenant_client.client.keeps_former_subjects() {
+        user_of_subject(tenant_client.entry.tenant.slug.as_str(), sub)
+    } else {
+        sub.parse().map_err(|_| another_user_expected().context("sub is nobody's"))?
+    };
     match hinted {
         Some(hinted) if hinted != named => {
             let detail = "id_token_hint and claims name two users: have the application send one of them";

@@ -30,6 +30,7 @@ use serde_json::{Map, Value};
 
 use super::organization_keys::check_machine_token;
 use super::paseto::verifies_paseto;
+use super::subjects::user_of_subject;
 use super::{SYS_CLAIM, renew_organization_claims};
 use crate::access::client_tokens::check_client_token;
 use crate::access::delegation::{check_actors_unrevoked, client_of_session};
@@ -442,7 +443,7 @@ fn token_user(
     let session = session.and_then(|sid| sid.parse().ok()).map(FamilyId);
     Ok(TokenUser {
         tenant: Slug::parse(tenant).map_err(|_| nobody())?,
-        user: subject.parse().map_err(|_| nobody())?,
+        user: user_of_subject(tenant, subject),
         session: session.ok_or_else(nobody)?,
         token_id: jti.to_owned(),
         expires_at: end,
@@ -451,8 +452,11 @@ fn token_user(
 
 /// `delegated` is as in [`Principal`]. The session tells it, no claim does.
 pub(super) fn principal_of(claims: AccessClaims, delegated: bool) -> Principal {
+    // Only the client knows a user by a former id.
+    let subject =
+        if claims.sid.is_some() { user_of_subject(&claims.tid, &claims.sub).to_string() } else { claims.sub };
     Principal {
-        subject: claims.sub,
+        subject,
         tenant: claims.tid,
         client_id: Some(claims.client_id),
         session_id: claims.sid,

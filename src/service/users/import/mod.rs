@@ -5,6 +5,7 @@
 //! account once. Answers never repeat a password hash.
 
 pub(super) mod access;
+mod former_ids;
 mod links;
 mod names;
 mod password_hook;
@@ -128,12 +129,13 @@ impl UserService {
         }
         let entry = self.entry(event.by, &import.tenant)?;
         let now = self.0.clock.now();
-        let lines: Vec<std::result::Result<AcceptedLine, Vec<FieldError>>> = import
+        let mut lines: Vec<std::result::Result<AcceptedLine, Vec<FieldError>>> = import
             .lines
             .into_iter()
             .map(|line| self.check_import_line(event.by, &entry.tenant, line?, now))
             .collect();
         let mut work = self.0.stores.begin(&entry.tenant).await?;
+        Box::pin(former_ids::derive_ids(&mut work, event.by, &entry, &mut lines)).await?;
         let accepted = || lines.iter().flatten();
         let mut arrivals: Vec<&ImportedAccount> = accepted().map(|line| &line.arrival).collect();
         names::retain_free(&mut work, &mut arrivals).await?;

@@ -21,6 +21,9 @@ object! {
         /// Whether the client may send a user's password to the token endpoint (RFC 6749 §4.3). Users who need MFA or
         /// another step cannot log in this way. Turning it off ends the sessions that it started. Default: false.
         RecentLogin password_grant / "passwordGrant": bool = false, since CLAIMS_FORMAT;
+        /// Whether the client receives an imported user's `former_id` as `sub`. Other users keep their id as `sub`.
+        /// Default: false.
+        RecentLogin former_subject / "formerSubject": bool = false, since PRODUCTS_FORMAT;
         /// Whether the parameter `audience` names an API, as `resource` does. The client's tokens for an API then also work
         /// at the userinfo endpoint, as at Auth0. Default: false.
         RecentLogin audience_parameter / "audienceParameter": bool = false, since PRODUCTS_FORMAT;
@@ -31,6 +34,11 @@ impl Client {
     /// Whether the client has `exceptions.password_grant`.
     pub fn allows_password_grant(&self) -> bool {
         self.exceptions.as_ref().is_some_and(|exceptions| exceptions.password_grant)
+    }
+
+    /// Whether the client has `exceptions.former_subject`.
+    pub fn keeps_former_subjects(&self) -> bool {
+        self.exceptions.as_ref().is_some_and(|exceptions| exceptions.former_subject)
     }
 
     /// Whether the client has `exceptions.audience_parameter`.
