@@ -23,12 +23,14 @@ use crate::{Auth, FieldError};
 
 /// Most accounts of one request.
 pub const MAX_IMPORT: usize = 500;
+/// Most organizations of one imported account.
+pub const MAX_IMPORTED_MEMBERSHIPS: usize = 100;
 
 operations! {
     /// Import accounts from another system
     ///
     /// A request can have 500 accounts. Each one is created, is unchanged because an earlier request has imported it,
-    /// or is refused with the reasons. Existing accounts are never changed. Password hashes can be bcrypt, scrypt,
+    /// or is refused with the reasons. Only `update` changes existing accounts. Password hashes can be bcrypt, scrypt,
     /// PBKDF2, Argon2, or those of common frameworks; they are replaced at the next login. `null` and `""` count as
     /// absent, and values may have the forms of spreadsheets and databases: `"TRUE"`, `"ACTIVE"`, `"2019-05-01
     /// 09:00:00"`, milliseconds since 1970.
@@ -75,6 +77,10 @@ pub struct ImportBody {
     /// `true`: only check the accounts, and import nothing.
     #[serde(default)]
     pub dry_run: bool,
+    /// `true`: also update the imported accounts that are unchanged here. An update lifts no restriction.
+    // Left out if false, so that version 0.3 accepts the request.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub update: bool,
 }
 
 // Only a schema. The handler reads each account field by field, to name all its faults and still accept the others.
@@ -95,6 +101,9 @@ pub struct ImportedUserSchema {
     pub roles: Vec<Role>,
     /// Groups that the tenant has.
     pub groups: Vec<Role>,
+    /// Memberships of organizations that the tenant has. A slug alone stands for a membership with the default role.
+    #[schemars(length(max = MAX_IMPORTED_MEMBERSHIPS))]
+    pub organizations: Vec<ImportedMembership>,
     /// The expiry of some of the names in `roles` and `groups`.
     pub roles_expire_at: BTreeMap<String, String>,
     /// When the account is disabled.
@@ -136,6 +145,18 @@ pub struct ImportedUserSchema {
     pub created_at: String,
 }
 
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+#[schemars(inline)]
+pub struct ImportedMembership {
+    /// The organization's slug or id.
+    #[schemars(with = "String", extend("example" = "globex"))]
+    pub organization: OrganizationRef,
+    /// The user's roles in it. Default: the tenant's role for new members.
+    #[serde(default)]
+    pub roles: Vec<String>,
+}
+
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 #[schemars(inline)]
@@ -151,6 +172,9 @@ pub struct ImportedLink {
 #[schemars(rename = "UserImportAnswer")]
 pub struct ImportAnswer {
     pub created: usize,
+    /// Only with `update`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub updated: Option<usize>,
     pub unchanged: usize,
     pub refused: usize,
     pub dry_run: bool,
@@ -176,6 +200,7 @@ pub struct LineResult {
 #[schemars(inline)]
 pub enum LineStatus {
     Created,
+    Updated,
     Unchanged,
     Refused,
 }
@@ -227,6 +252,9 @@ pub struct ExportedUser {
     pub roles: Vec<String>,
     #[schemars(with = "Vec<Role>")]
     pub groups: Vec<String>,
+    /// The memberships and their roles, except those that a source has given.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub organizations: Vec<ImportedMembership>,
     /// The expiry of each role and group that has one.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub roles_expire_at: BTreeMap<String, Timestamp>,

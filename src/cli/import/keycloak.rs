@@ -209,6 +209,7 @@ impl ImportKeycloak {
             for (user, result) in users.iter().zip(results) {
                 match result.status {
                     LineStatus::Created => counts.created += 1,
+                    LineStatus::Updated => counts.updated += 1,
                     LineStatus::Unchanged => counts.unchanged += 1,
                     LineStatus::Refused => counts.refused += 1,
                 }

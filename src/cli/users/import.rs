@@ -40,7 +40,7 @@ const BUFFER: usize = 256 * 1024;
 /// attribute, or custom.NAME. A day in expires_at or roles_expire_at lasts until its end, in the zone of --zone.
 /// The user's next login replaces the imported password hash.
 ///
-/// Existing users stay unchanged, so you can run the command again, for example after an interruption. A line that
+/// Only --update changes existing users. You can run the command again, for example after an interruption. A line that
 /// was imported before counts as unchanged. A line that conflicts with another user is refused. Refused lines go to
 /// standard error or to --report. The exit code is then 1.
 ///
@@ -67,6 +67,9 @@ pub struct Import {
     /// Validate the lines without importing them
     #[arg(long)]
     dry_run: bool,
+    /// Also update the imported users who are unchanged here. It lifts no restriction, and keeps a password that was set here
+    #[arg(long)]
+    update: bool,
     /// File for refused lines. Each reason is a JSON object with line, field, code and message
     #[arg(long, value_name = "FILE")]
     report: Option<PathBuf>,
@@ -142,6 +145,7 @@ impl Import {
             })?;
             let report = ImportReport::new(self.report.as_deref(), &self.file)?;
             let mut sender = BulkClient::new(&self.connection, context).await?;
+            sender.updates_users = self.update;
             if records.is_csv() {
                 let tenant = Box::pin(sender.get(&GetTenant::call(&self.tenant), context)).await?;
                 records.columns.attributes = declared_kinds(&tenant.json);
@@ -245,6 +249,7 @@ impl ImportRun<'_, '_> {
                         self.refuse_lines_before(*number, &mut refused)?;
                         match result.status {
                             LineStatus::Created => self.report.counts.created += 1,
+                            LineStatus::Updated => self.report.counts.updated += 1,
                             LineStatus::Unchanged => self.report.counts.unchanged += 1,
                             LineStatus::Refused => {
                                 self.report.refuse(*number, &result.errors, &self.progress, self.context)?;

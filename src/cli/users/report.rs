@@ -26,19 +26,22 @@ struct RefusedLine<'a> {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub(crate) struct LineCounts {
     pub(crate) created: u64,
+    pub(crate) updated: u64,
     pub(crate) unchanged: u64,
     pub(crate) refused: u64,
 }
 
 impl LineCounts {
     pub(super) fn lines(self) -> u64 {
-        self.created + self.unchanged + self.refused
+        self.created + self.updated + self.unchanged + self.refused
     }
 
     pub(crate) fn in_words(self, dry_run: bool) -> String {
         let would = if dry_run { "would be " } else { "" };
+        let updated =
+            if self.updated == 0 { String::new() } else { format!("{} {would}updated, ", self.updated) };
         format!(
-            "{} {would}created, {} unchanged, {} {would}refused",
+            "{} {would}created, {updated}{} unchanged, {} {would}refused",
             self.created, self.unchanged, self.refused
         )
     }
@@ -105,10 +108,10 @@ impl ImportReport {
         left_out: &BTreeSet<String>,
         context: &mut CommandContext<'_>,
     ) -> Result<(), CommandError> {
-        let LineCounts { created, unchanged, refused } = self.counts;
+        let LineCounts { created, updated, unchanged, refused } = self.counts;
         let path = self.file.as_ref().map(|(path, _)| path.display().to_string());
         let mut document = json!({
-            "lines": self.counts.lines(), "created": created, "unchanged": unchanged, "refused": refused,
+            "lines": self.counts.lines(), "created": created, "updated": updated, "unchanged": unchanged, "refused": refused,
             "dry_run": dry_run, "report": path.clone().map_or(Value::Null, Value::String),
         });
         if let Some(members) = document.as_object_mut().filter(|_| !left_out.is_empty()) {
@@ -119,6 +122,7 @@ impl ImportReport {
             pairs(&[
                 ("lines", self.counts.lines().to_string()),
                 (&format!("{would}created"), created.to_string()),
+                (&format!("{would}updated"), if updated == 0 { String::new() } else { updated.to_string() }),
                 ("unchanged", unchanged.to_string()),
                 (&format!("{would}refused"), refused.to_string()),
                 ("columns left out", left_out.iter().cloned().collect::<Vec<_>>().join(", ")),

@@ -35,6 +35,8 @@ pub(crate) enum NotSent {
 pub struct BulkClient<'a> {
     api: ApiClient,
     connection: &'a ApiConnection,
+    /// Whether an import also updates existing users.
+    pub(crate) updates_users: bool,
 }
 
 impl<'a> BulkClient<'a> {
@@ -42,7 +44,7 @@ impl<'a> BulkClient<'a> {
         connection: &'a ApiConnection,
         context: &CommandContext<'_>,
     ) -> Result<Self, CommandError> {
-        Ok(Self { api: connection.authorised(context).await?, connection })
+        Ok(Self { api: connection.authorised(context).await?, connection, updates_users: false })
     }
 
     /// Sends users; gives what became of each, in their order.
@@ -53,7 +55,12 @@ impl<'a> BulkClient<'a> {
         dry_run: bool,
         context: &CommandContext<'_>,
     ) -> Result<Vec<LineResult>, NotSent> {
-        let body = ImportBody { tenant_id: tenant.clone(), users: users.to_vec(), dry_run };
+        let body = ImportBody {
+            tenant_id: tenant.clone(),
+            users: users.to_vec(),
+            dry_run,
+            update: self.updates_users,
+        };
         let answer = self.call(&ImportUsers::call().body(&body), context).await?;
         let imported = answer.body().map_err(|error| NotSent::Failed(error.into()))?;
         check_results(imported.results, users.len())

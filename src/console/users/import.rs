@@ -62,9 +62,11 @@ async fn run(visit: &Visit) -> Result<Value, ApiProblem> {
         }
     }
     let (is_preview, mut new, mut unchanged) = (visit.value("import").is_empty(), Vec::new(), 0);
+    let (update, mut updated) = (!visit.value("update").is_empty(), 0);
     let mut memory = DryRunMemory::default();
     for (lines, users) in lines.chunks(MAX_IMPORT).zip(users.chunks(MAX_IMPORT)) {
-        let body = ImportBody { tenant_id: visit.tenant()?, users: users.to_vec(), dry_run: is_preview };
+        let body =
+            ImportBody { tenant_id: visit.tenant()?, users: users.to_vec(), dry_run: is_preview, update };
         let mut answer = visit.read(ImportUsers::call().body(&body)).await?;
         if is_preview {
             memory.correct(users, &mut answer.results);
@@ -72,14 +74,21 @@ async fn run(visit: &Visit) -> Result<Value, ApiProblem> {
         for ((line, user), result) in lines.iter().zip(users).zip(answer.results) {
             match result.status {
                 LineStatus::Created => new.push(user),
+                LineStatus::Updated => updated += 1,
                 LineStatus::Unchanged => unchanged += 1,
                 LineStatus::Refused => refused.push((*line, result.errors)),
             }
         }
     }
     refused.sort_by_key(|(line, _)| *line);
+    let mut counts = vec![("new", new.len()), ("unchanged", unchanged), ("refused", refused.len())];
+    if update {
+        counts.insert(1, ("updated", updated));
+    }
     Ok(json!({
-        "counts": [["new", new.len()], ["unchanged", unchanged], ["refused", refused.len()]],
+        "counts": counts,
+        "update": update,
+        "has_changes": !new.is_empty() || updated > 0,
         "is_preview": is_preview,
         "people": new.iter().take(SHOWN_USERS).copied().map(preview_of).collect::<Vec<_>>(),
         "refused": refused.iter().take(SHOWN_REFUSALS).collect::<Vec<_>>(),

@@ -47,7 +47,7 @@ impl AccountChanges {
         let (id, now, mut kept) = (user.id, self.stores.now(), None);
         let (is_notified, by) = match update {
             PasswordUpdate::ByUser(new, requester) => {
-                store_rehashed_password(work, user, new).await?;
+                replace_hash(work, user, new).await?;
                 if std::mem::take(&mut user.must_change_password) {
                     work.users().set_must_change_password(id, false).await?;
                 }
@@ -92,6 +92,11 @@ pub(crate) async fn store_rehashed_password(
     user: &mut User,
     new: PasswordHash,
 ) -> Result<()> {
+    work.imports().note_rehash(user.id, user.password_hash.as_ref(), &new).await?;
+    replace_hash(work, user, new).await
+}
+
+async fn replace_hash(work: &mut UnitOfWork, user: &mut User, new: PasswordHash) -> Result<()> {
     if !work.users().replace_password_hash(user.id, user.password_hash.as_ref(), &new).await? {
         return Err(Error::internal("an account changed while it was locked"));
     }

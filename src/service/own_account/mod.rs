@@ -36,7 +36,7 @@ use hellojohn_store::UnitOfWork;
 pub use hellojohn_store::pg::factors::passkeys::Passkey;
 pub use mfa_setup::{MfaSetupGoal, MfaSetupStep};
 pub use organization_keys::organization_key_offers;
-pub(crate) use profile::{check_profile, update_account};
+pub(crate) use profile::{check_profile, store_account, update_account};
 pub use provider_links::OwnProviderLink;
 pub use second_factor::{MfaStatus, Reauthentication};
 pub use tiles::ApplicationTile;

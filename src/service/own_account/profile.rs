@@ -141,7 +141,7 @@ pub(crate) async fn update_account(
 }
 
 /// Writes the account, and deletes an uploaded picture that it no longer has.
-async fn store_account(
+pub(crate) async fn store_account(
     work: &mut UnitOfWork,
     clock: &dyn Clock,
     user: &mut User,

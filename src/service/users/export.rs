@@ -1,14 +1,17 @@
 //! Lists the users of a tenant in the form that an import reads, and exports all data of one user. Neither has secrets.
 
+use std::collections::HashMap;
 use std::sync::Arc;
 
-use hellojohn_api::operations::import::ExportedUser;
+use hellojohn_api::operations::import::{ExportedUser, ImportedMembership};
 use hellojohn_control::documents::Tenant;
 use hellojohn_control::{Slug, TenantEntry};
 use hellojohn_domain::accounts::user::UserId;
 use hellojohn_domain::accounts::user_origin::UserOrigin;
 use hellojohn_domain::accounts::username::UsernameStem;
+use hellojohn_domain::organizations::{OrganizationMembership, OrganizationRef};
 use hellojohn_domain::users::export::UserExport;
+use hellojohn_store::UnitOfWork;
 use hellojohn_store::pg::users::bulk_export::UserWithRoles;
 use hellojohn_store::pg::users::criteria::UserCriterion;
 
@@ -75,21 +78,49 @@ impl UserService {
         let entry = self.entry(event.by, tenant)?;
         let mut work = self.0.stores.begin(&entry.tenant).await?;
         let page = work.users().page_with_roles(&entry.tenant, criteria, after, limit).await?;
+        let ids: Vec<UserId> = page.iter().map(|found| found.user.id).collect();
+        let mut memberships = Box::pin(read_memberships(&mut work, &entry.tenant, criteria, &ids)).await?;
         let mut users = Vec::with_capacity(page.len());
         for found in page {
             let self_registered =
                 found.is_unproven && self.0.accounts.may_be_a_strangers(&mut work, &found.user).await?;
-            users.push(export_user(&entry.tenant, found, self_registered));
+            let organizations = memberships.remove(&found.user.id).unwrap_or_default();
+            users.push(export_user(&entry.tenant, found, self_registered, organizations));
         }
         self.0.stores.commit_with_audit(work, &[*event]).await?;
         Ok(users)
     }
 }
 
+/// What a source has given is left out, because an import would make it permanent. The export of one organization names no other.
+async fn read_memberships(
+    work: &mut UnitOfWork,
+    tenant: &Tenant,
+    criteria: &[UserCriterion],
+    users: &[UserId],
+) -> Result<HashMap<UserId, Vec<ImportedMembership>>> {
+    let mut by_user: HashMap<UserId, Vec<ImportedMembership>> = HashMap::new();
+    let Some(settings) = &tenant.settings.organizations else { return Ok(by_user) };
+    for OrganizationMembership { organization, member } in work.organizations().of_users(users).await? {
+        let is_other = criteria
+            .iter()
+            .any(|criterion| matches!(criterion, UserCriterion::Organization(id) if *id != organization.id));
+        let mut roles = settings.roles_in_force(&member.roles);
+        roles.retain(|role| member.role_sources.get(role).is_none_or(Vec::is_empty));
+        // No roles would stand for the default role.
+        if !is_other && member.source.is_none() && !roles.is_empty() {
+            let organization = OrganizationRef::Slug(organization.slug);
+            by_user.entry(member.user_id).or_default().push(ImportedMembership { organization, roles });
+        }
+    }
+    Ok(by_user)
+}
+
 fn export_user(
     tenant: &Tenant,
     UserWithRoles { user, roles, expiring, .. }: UserWithRoles,
     self_registered: bool,
+    organizations: Vec<ImportedMembership>,
 ) -> ExportedUser {
     let (present, mut roles_expire_at) = (tenant.present_names(&roles), expiring.expiries(tenant));
     roles_expire_at.retain(|role, _| present.contains(role));
@@ -117,6 +148,7 @@ fn export_user(
         created_at: user.created_at,
         roles,
         groups,
+        organizations,
         roles_expire_at,
         skip_default_groups: true,
     }

@@ -11,6 +11,7 @@ pub(super) const COPIED: &[&str] = &[
     "tenant_lives",
     "users",
     "given_usernames",
+    "import_states",
     "user_roles",
     "role_permissions",
     "mapped_roles",

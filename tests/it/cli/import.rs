@@ -110,7 +110,7 @@ async fn a_file_is_imported_with_a_report_and_again_without_effect() {
     assert_eq!((first.code, first.err.as_str()), (1, ""), "{}", first.out);
     let path = directory.path().join("refused.jsonl");
     let counts = |created: u64, unchanged: u64| {
-        json!({"lines": 1208, "created": created, "unchanged": unchanged, "refused": 6, "dry_run": false,
+        json!({"lines": 1208, "created": created, "updated": 0, "unchanged": unchanged, "refused": 6, "dry_run": false,
             "report": path.display().to_string()})
     };
     assert_eq!(first.json(), counts(1202, 0));

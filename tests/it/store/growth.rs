@@ -83,6 +83,7 @@ const BOUNDS: &[(&str, TableBound)] = &[
     ("last_use_positions", OnePer("slug of a tenant")),
     ("event_streams", OnePer("slug of a tenant")),
     ("users", OnePer("user")),
+    ("import_states", OnePer("user")),
     ("totp_factors", OnePer("user")),
     ("phone_numbers", OnePer("user")),
     ("wrong_proofs", OnePer("user")),

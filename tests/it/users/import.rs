@@ -25,7 +25,7 @@ impl World {
 }
 
 /// The result of each line: `created`, or `refused field code` for each reason.
-fn told(answer: &TestAnswer) -> Vec<String> {
+pub(super) fn told(answer: &TestAnswer) -> Vec<String> {
     assert_eq!(answer.status, 200, "{}", answer.text());
     let json = answer.json();
     let results = json["results"].as_array().unwrap();

@@ -9,6 +9,7 @@ mod consents;
 mod filters;
 pub(crate) mod import;
 mod import_exports;
+mod import_update;
 mod invitations;
 mod stats;
 mod usernames;

@@ -2,9 +2,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use hellojohn_api::operations::import::ImportedMembership;
 use hellojohn_control::Timestamp;
 use hellojohn_crypto::secret::SecretString;
 use hellojohn_domain::accounts::user::UserStatus;
+use hellojohn_domain::organizations::OrganizationRef;
 use hellojohn_domain::roles::role::Role;
 use hellojohn_domain::values::typed_time::DayZone;
 use hellojohn_domain::values::{exported_values, pasted};
@@ -48,6 +50,13 @@ pub(super) fn read(line: Value) -> SubmittedLine {
         access: ImportedAccess {
             roles: members.roles("roles"),
             groups: members.roles("groups"),
+            organizations: members
+                .take(
+                    ("organizations", "organizations"),
+                    memberships,
+                    ("invalid", "must be a list of slugs, or of objects with organization and roles"),
+                )
+                .unwrap_or_default(),
             roles_expire_at: members
                 .take(
                     ("roles_expire_at", "rolesExpireAt"),
@@ -120,6 +129,25 @@ fn without_padding(hash: &str) -> SecretString {
 /// An object, also as the text of a cell.
 fn object(value: &Value) -> Option<Map<String, Value>> {
     value.as_str().map_or_else(|| value.as_object().cloned(), |text| serde_json::from_str(text).ok())
+}
+
+/// A list, also as the text of a cell. It is sorted, so that another order is the same line.
+fn memberships(value: &Value) -> Option<Vec<ImportedMembership>> {
+    let of_slug = |slug: &str| {
+        Some(ImportedMembership { organization: OrganizationRef::parse(slug).ok()?, roles: Vec::new() })
+    };
+    let of_item =
+        |item: &Value| item.as_str().map_or_else(|| serde_json::from_value(item.clone()).ok(), of_slug);
+    let of_cell: Option<Vec<Value>> = value.as_str().and_then(|text| serde_json::from_str(text).ok());
+    let mut list: Vec<ImportedMembership> = match of_cell.as_ref().or(value.as_array()) {
+        Some(items) => items.iter().map(of_item).collect::<Option<_>>()?,
+        None => exported_values::names(value)?.iter().map(|slug| of_slug(slug)).collect::<Option<_>>()?,
+    };
+    for membership in &mut list {
+        membership.roles.sort_unstable();
+    }
+    list.sort_by_cached_key(|membership| (membership.organization.to_string(), membership.roles.clone()));
+    Some(list)
 }
 
 /// `Some(None)` for a value that says that there is no date.

@@ -23,20 +23,22 @@ async fn import(
     Extracted(by): Extracted<Administrator>,
     JsonBody(body): JsonBody<ImportBody>,
 ) -> ApiResult<Json<ImportAnswer>> {
-    let ImportBody { tenant_id: tenant, users, dry_run } = body;
+    let ImportBody { tenant_id: tenant, users, dry_run, update } = body;
     let lines = users.into_iter().map(import_line::read).collect();
-    let results = service.import_users(&by, UserImport { tenant, lines, dry_run }).await?;
+    let results = service.import_users(&by, UserImport { tenant, lines, dry_run, update }).await?;
     let results: Vec<LineResult> =
         results.into_iter().enumerate().map(|(index, result)| shown(index, result)).collect();
     let count = |status: LineStatus| results.iter().filter(|shown| shown.status == status).count();
     let (created, unchanged, refused) =
         (count(LineStatus::Created), count(LineStatus::Unchanged), count(LineStatus::Refused));
-    Ok(Json(ImportAnswer { created, unchanged, refused, dry_run, results }))
+    let updated = update.then(|| count(LineStatus::Updated));
+    Ok(Json(ImportAnswer { created, updated, unchanged, refused, dry_run, results }))
 }
 
 fn shown(index: usize, result: ImportedLine) -> LineResult {
     let (status, id, errors) = match result {
         ImportedLine::Created(id) => (LineStatus::Created, Some(id), Vec::new()),
+        ImportedLine::Updated(id) => (LineStatus::Updated, Some(id), Vec::new()),
         ImportedLine::Unchanged(id) => (LineStatus::Unchanged, Some(id), Vec::new()),
         ImportedLine::Refused(errors) => (LineStatus::Refused, None, errors),
     };

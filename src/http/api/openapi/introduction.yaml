@@ -115,8 +115,8 @@ tags:
       The users of a tenant, for administrators. Every node answers these routes, whether it leads or not. An account of
       another tenant is 404 `user_not_found`.
 
-      An import takes the password hashes of another system; `hellojohn users import` sends files of any size. It never
-      overwrites an account: `email_taken` and `id_taken` mean that the email address or id belongs to another user. `differs`
+      An import takes the password hashes of another system; `hellojohn users import` sends files of any size. Without
+      `update` it changes no account: `email_taken` and `id_taken` mean that the email address or id belongs to another user. `differs`
       means that the account was created from other data.
   - name: rbac
     description: |

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use hellojohn_api::operations::import::ImportedLink;
+use hellojohn_api::operations::import::{ImportedLink, ImportedMembership};
 use hellojohn_control::Timestamp;
 use hellojohn_control::documents::Tenant;
 use hellojohn_control::format::{ACCESS_FORMAT, CLAIMS_FORMAT};
@@ -32,6 +32,8 @@ const UPGRADE_PENDING: &str = "older nodes cannot read this value; import it whe
 pub struct ImportedAccess {
     pub roles: BTreeSet<Role>,
     pub groups: BTreeSet<Role>,
+    /// Sorted.
+    pub organizations: Vec<ImportedMembership>,
     /// The expiry of some of those roles and groups.
     pub roles_expire_at: BTreeMap<Role, Timestamp>,
     /// The expiry of the account.
@@ -60,6 +62,7 @@ impl ImportedAccess {
         let Self {
             roles,
             groups,
+            organizations,
             skip_default_groups,
             must_confirm_email,
             must_change_password,
@@ -83,6 +86,7 @@ impl ImportedAccess {
         ]);
         let all = if links.is_empty() { all } else { json!([all, links]) };
         let all = if *must_change_password { json!([all, "must_change_password"]) } else { all };
+        let all = if organizations.is_empty() { all } else { json!([all, "organizations", organizations]) };
         let all = if self.has_expiry() { json!([all, expires_at, roles_expire_at]) } else { all };
         let all = if *origin == UserOrigin::Unknown { all } else { json!([all, origin]) };
         Sha256::digest(all.to_string()).into()

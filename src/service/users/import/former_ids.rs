@@ -6,12 +6,10 @@ use hellojohn_control::TenantEntry;
 use hellojohn_domain::accounts::user::UserId;
 use hellojohn_store::UnitOfWork;
 
-use super::AcceptedLine;
+use super::{AcceptedLine, CheckedLine};
 use crate::audit::Administrator;
 use crate::tokens::subjects::{former_id_of, is_derived, user_of_subject};
 use crate::{FieldError, Result};
-
-type CheckedLine = std::result::Result<AcceptedLine, Vec<FieldError>>;
 
 /// Such an id opens its former owner's data in the applications, so the role for users alone gives none.
 pub(super) async fn derive_ids(

@@ -1,16 +1,19 @@
 //! Imports accounts of another system, one batch at a time.
 //!
-//! Existing accounts are never changed. Each line creates an account, is recognised from an earlier import, or is refused with a
+//! Only `update` changes existing accounts. Each line creates an account, is recognised from an earlier import, or is refused with a
 //! reason. The database decides this in one transaction, so that two imports of the same file at the same time create each
 //! account once. Answers never repeat a password hash.
 
 pub(super) mod access;
+mod counts;
 mod former_ids;
 mod links;
+mod memberships;
 mod names;
 mod password_hook;
+mod update;
 
-use std::collections::{HashMap, HashSet};
+use std::collections::{BTreeSet, HashMap, HashSet};
 
 use hellojohn_api::operations::import::MAX_IMPORT;
 use hellojohn_control::documents::Tenant;
@@ -20,14 +23,19 @@ use hellojohn_crypto::password::{check_stored, costs_at_most, is_known_to_first_
 use hellojohn_crypto::secret::SecretString;
 use hellojohn_domain::accounts::user::{PasswordHash, User, UserId, UserStatus};
 use hellojohn_domain::accounts::username::MAX_PREFERRED_USERNAME;
+use hellojohn_domain::organizations::OrganizationId;
 use hellojohn_domain::runtime::rng;
+use hellojohn_store::UnitOfWork;
 use hellojohn_store::pg::users::import::{ExistingAccount, ImportDigest, ImportedAccount};
 use serde::Serialize;
-use serde_json::{Map, Value};
+use serde_json::{Map, Value, json};
 use sha2::{Digest as _, Sha256};
 use uuid::Uuid;
 
+use self::counts::ImportCounts;
 use self::links::ResolvedLink;
+use self::memberships::{BatchOrganizations, ResolvedMembership};
+use self::update::{LineRecord, UpdateCandidate};
 use super::{ImportedAccess, UserService};
 use crate::accounts::attributes::check_new_attributes;
 use crate::accounts::creation::create_imported_accounts;
@@ -35,7 +43,11 @@ use crate::accounts::fields::FieldErrors;
 use crate::accounts::setup_owners::check_emails_of_no_setup_owner;
 use crate::accounts::usernames::USERNAME_TAKEN;
 use crate::audit::{AdminAction, AdminEvent, Administrator};
-use crate::{Error, FieldError, Result};
+use crate::error::Payload;
+use crate::{Code, Error, FieldError, Result};
+
+/// The code of a line whose account exists with other data.
+const DIFFERS: &str = "differs";
 
 /// An account of the old system. No field makes an administrator.
 #[derive(Debug, Clone)]
@@ -83,6 +95,8 @@ pub struct UserImport {
     pub lines: Vec<SubmittedLine>,
     /// Report the results without keeping anything.
     pub dry_run: bool,
+    /// Also update the imported accounts that are unchanged here.
+    pub update: bool,
 }
 
 /// The result of a line.
@@ -90,6 +104,8 @@ pub struct UserImport {
 pub enum ImportedLine {
     /// An account was created.
     Created(UserId),
+    /// The account was imported before, and has the changes of this line now.
+    Updated(UserId),
     /// The account was imported before.
     Unchanged(UserId),
     /// The line was refused, for these reasons.
@@ -103,6 +119,30 @@ struct AcceptedLine {
     links: Vec<ResolvedLink>,
     /// Whether the line has an identifier.
     with_id: bool,
+    /// Empty until [`memberships::resolve`].
+    memberships: Vec<ResolvedMembership>,
+    record: LineRecord,
+}
+
+type CheckedLine = std::result::Result<AcceptedLine, Vec<FieldError>>;
+
+impl AcceptedLine {
+    fn organizations(&self) -> Vec<(Slug, OrganizationId)> {
+        self.memberships.iter().map(|membership| (membership.slug.clone(), membership.id)).collect()
+    }
+}
+
+/// The reason for which a check refuses its line. Any other error fails the batch.
+fn refusal_of(error: Error) -> Result<FieldError> {
+    if let Payload::Fields(errors) = error.payload()
+        && let Some(first) = errors.first()
+    {
+        return Ok(first.clone());
+    }
+    if matches!(error.code(), Code::Forbidden | Code::OrganizationsOff | Code::OrganizationNotFound) {
+        return Ok(FieldError::new("", error.code().as_str(), error.public_text().to_owned()));
+    }
+    Err(error)
 }
 
 impl UserService {
@@ -115,7 +155,7 @@ impl UserService {
         let tenant = import.tenant.clone();
         let action = if import.dry_run { AdminAction::CheckImport } else { AdminAction::ImportUsers };
         let event = AdminEvent::of_tenant(by, action, &tenant);
-        self.0.stores.audit_refusal(&event, self.try_import_users(&event, import).await).await
+        self.0.stores.audit_refusal(&event, Box::pin(self.try_import_users(&event, import)).await).await
     }
 
     async fn try_import_users(
@@ -129,13 +169,14 @@ impl UserService {
         }
         let entry = self.entry(event.by, &import.tenant)?;
         let now = self.0.clock.now();
-        let mut lines: Vec<std::result::Result<AcceptedLine, Vec<FieldError>>> = import
+        let mut lines: Vec<CheckedLine> = import
             .lines
             .into_iter()
             .map(|line| self.check_import_line(event.by, &entry.tenant, line?, now))
             .collect();
         let mut work = self.0.stores.begin(&entry.tenant).await?;
         Box::pin(former_ids::derive_ids(&mut work, event.by, &entry, &mut lines)).await?;
+        Box::pin(memberships::resolve(&mut work, event.by, &entry.tenant, &mut lines)).await?;
         let accepted = || lines.iter().flatten();
         let mut arrivals: Vec<&ImportedAccount> = accepted().map(|line| &line.arrival).collect();
         names::retain_free(&mut work, &mut arrivals).await?;
@@ -170,16 +211,24 @@ impl UserService {
             work.imports().find(&ids, &keys).await?
         };
         let known = ExistingAccounts::new(&known);
-        let judged = lines.into_iter().map(|line| match line {
-            Err(errors) => ImportedLine::Refused(errors),
+        let judged = lines.iter().map(|line| match line {
+            Err(errors) => ImportedLine::Refused(errors.clone()),
             // The first of two equal lines created the account; the other one finds it.
             Ok(line) if added.remove(&line.arrival.key()) => ImportedLine::Created(line.arrival.user.id),
             Ok(line) => {
                 let key = line.arrival.key();
-                known.judge(&line, with_free_names.contains(&key), !with_taken_links.contains(&key))
+                known.judge(line, with_free_names.contains(&key), !with_taken_links.contains(&key))
             }
         });
-        let results: Vec<ImportedLine> = judged.collect();
+        let mut results: Vec<ImportedLine> = judged.collect();
+        let candidates = if import.update {
+            Box::pin(update::lock_candidates(&mut work, &lines, &results, &known)).await?
+        } else {
+            Vec::new()
+        };
+        let importer = (event.by, entry.tenant.as_ref());
+        let changes =
+            Box::pin(self.finish_accounts(&mut work, importer, &lines, &candidates, &mut results)).await?;
         let counts = ImportCounts::of(&results);
         let object = counts.to_string();
         let event = event.to(&object);
@@ -187,9 +236,50 @@ impl UserService {
             work.rollback();
             return self.0.stores.audit_outcome(&event, Ok(results)).await;
         }
-        self.0.stores.commit_with_audit(work, &[event]).await?;
+        let mut events = vec![event];
+        events.extend(changes.iter().map(|(action, user)| AdminEvent { action: *action, ..event.to(user) }));
+        self.0.stores.commit_with_audit(work, &events).await?;
         counts.publish();
         Ok(results)
+    }
+
+    /// Adds the new accounts to their organizations, and makes the updates. Returns the actions and targets of their audit rows.
+    async fn finish_accounts(
+        &self,
+        work: &mut UnitOfWork,
+        (by, tenant): (&Administrator, &Tenant),
+        lines: &[CheckedLine],
+        candidates: &[UpdateCandidate<'_>],
+        results: &mut [ImportedLine],
+    ) -> Result<Vec<(AdminAction, String)>> {
+        let (mut new, mut wanted) = (Vec::new(), BTreeSet::new());
+        for (line, result) in lines.iter().zip(results.iter()) {
+            if let (Ok(line), ImportedLine::Created(id)) = (line, result) {
+                new.push((*id, line));
+                wanted.extend(line.organizations());
+            }
+        }
+        for candidate in candidates {
+            wanted.extend(candidate.organizations());
+        }
+        let organizations = BatchOrganizations::lock(work, tenant, wanted, self.0.clock.now()).await?;
+        let (mut changes, mut records) = (Vec::new(), Vec::new());
+        for (id, line) in new {
+            if !line.memberships.is_empty() {
+                Box::pin(organizations.put_member(work, id, &line.memberships)).await?;
+                changes.push((AdminAction::AddOrganizationMember, id.to_string()));
+            }
+            records.push((id, json!(line.record)));
+        }
+        work.imports().record_states(&records, self.0.clock.now()).await?;
+        for candidate in candidates {
+            let update = self.update_imported(work, (by, tenant), &organizations, candidate, &mut changes);
+            let result = Box::pin(update).await?;
+            if let Some(place) = results.get_mut(candidate.index) {
+                *place = result;
+            }
+        }
+        Ok(changes)
     }
 
     /// Checks a line.
@@ -199,7 +289,7 @@ impl UserService {
         tenant: &Tenant,
         line: ImportLine,
         now: Timestamp,
-    ) -> std::result::Result<AcceptedLine, Vec<FieldError>> {
+    ) -> CheckedLine {
         let mut findings = FieldErrors::default();
         let username = findings.name("username", line.username.as_deref());
         if username.as_ref().is_some_and(|name| name.len() > MAX_PREFERRED_USERNAME) {
@@ -275,12 +365,20 @@ impl UserService {
             vec![FieldError::new("", "invalid", format!("cannot be written as JSON: {error}"))]
         })?;
         let digest = line.access.extend_digest(digest, username.as_deref());
+        let record = LineRecord::new((line.id, line.created_at), &user, username.as_deref(), &line.access);
         // The digest is of the attributes as they were sent, so a line is still recognised after a declaration changes.
         user.custom = custom;
         if let Some(name) = username {
             names::keep_name(&mut user, name);
         }
-        Ok(AcceptedLine { arrival: ImportedAccount { user, digest }, access: line.access, links, with_id })
+        Ok(AcceptedLine {
+            arrival: ImportedAccount { user, digest },
+            access: line.access,
+            links,
+            with_id,
+            memberships: Vec::new(),
+            record,
+        })
     }
 }
 
@@ -344,7 +442,7 @@ impl<'a> ExistingAccounts<'a> {
         let differs = || {
             reason(
                 "",
-                "differs",
+                DIFFERS,
                 "the account exists and was imported from a different line; nothing was changed",
             )
         };
@@ -374,45 +472,9 @@ impl<'a> ExistingAccounts<'a> {
     }
 }
 
-/// Number of lines with each result.
-struct ImportCounts {
-    created: u64,
-    unchanged: u64,
-    refused: u64,
-}
-
-impl ImportCounts {
-    fn of(results: &[ImportedLine]) -> Self {
-        let mut counts = Self { created: 0, unchanged: 0, refused: 0 };
-        for result in results {
-            match result {
-                ImportedLine::Created(_) => counts.created += 1,
-                ImportedLine::Unchanged(_) => counts.unchanged += 1,
-                ImportedLine::Refused(_) => counts.refused += 1,
-            }
-        }
-        counts
-    }
-
-    fn publish(&self) {
-        for (outcome, count) in
-            [("created", self.created), ("unchanged", self.unchanged), ("refused", self.refused)]
-        {
-            metrics::counter!("hellojohn_users_imported_total", "outcome" => outcome).increment(count);
-        }
-    }
-}
-
-impl std::fmt::Display for ImportCounts {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        write!(f, "{} created, {} unchanged, {} refused", self.created, self.unchanged, self.refused)
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use hellojohn_domain::accounts::email::Email;
-    use serde_json::json;
 
     use super::*;
 

@@ -195,6 +195,14 @@ impl OrganizationRows<'_> {
         Ok(rows.into_iter().map(|row| row.0).collect())
     }
 
+    /// The memberships of these users by slug, without `custom`.
+    pub async fn of_users(&mut self, users: &[UserId]) -> Result<Vec<OrganizationMembership>, StoreError> {
+        let users: Vec<Uuid> = users.iter().map(|user| user.0).collect();
+        let rows: Vec<OfDomain<OrganizationMembership>> =
+            statement!(self.0, "organization_members.of_users", query_as(OF_USERS), [&users], fetch_all)?;
+        Ok(rows.into_iter().map(|row| row.0).collect())
+    }
+
     /// Gives these accounts their memberships, without `custom`. Without accounts, it needs no statement.
     pub(crate) async fn fill_memberships(
         &mut self,
@@ -205,10 +213,8 @@ impl OrganizationRows<'_> {
         }
         let mut accounts: HashMap<Uuid, &mut AccountWithLinks> =
             accounts.into_iter().map(|account| (account.user.id.0, account)).collect();
-        let users: Vec<Uuid> = accounts.keys().copied().collect();
-        let rows: Vec<OfDomain<OrganizationMembership>> =
-            statement!(self.0, "organization_members.of_users", query_as(OF_USERS), [&users], fetch_all)?;
-        for OfDomain(membership) in rows {
+        let users: Vec<UserId> = accounts.keys().copied().map(UserId).collect();
+        for membership in self.of_users(&users).await? {
             if let Some(account) = accounts.get_mut(&membership.member.user_id.0) {
                 account.memberships.push(membership);
             }

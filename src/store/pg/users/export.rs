@@ -37,6 +37,7 @@ const TABLES: &[(&str, &str, &str)] = &[
          must_change_password, valid_until, account_origin",
         "id = $2",
     ),
+    ("import_states", "imported_at", OF_USER),
     ("user_roles", "granted_at, role, expires_at", OF_USER),
     ("mapped_roles", "source, role", OF_USER),
     ("membership_requests", "created_at, role, client_id, reason, is_declined, expires_at", OF_USER),

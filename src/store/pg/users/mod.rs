@@ -5,6 +5,7 @@ pub mod bulk_export;
 pub mod criteria;
 pub mod export;
 pub mod import;
+pub mod import_states;
 pub(super) mod last_uses;
 pub mod leaver_evidence;
 mod name_places;

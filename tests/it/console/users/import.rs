@@ -53,6 +53,21 @@ async fn a_preview_changes_nothing_and_the_import_does_what_it_showed() {
 }
 
 #[tokio::test]
+async fn the_console_updates_users_only_when_asked() {
+    let world = World::with_console().await;
+    let (mut browser, _) = world.in_console("local", ROOT).await;
+    let preview = browser.upload("email,surname\nann@example.com,Lee\n").await;
+    browser.send_to(IMPORT, &preview, &[("import", "1")]).await.says(200, "The file is imported");
+    let preview = browser.upload("email,surname\nann@example.com,Roe\n").await;
+    preview.says(200, "Line 2");
+    let preview = browser.send_to(IMPORT, &preview, &[("update", "1")]).await;
+    preview.says(200, "Updated accounts <strong>1<");
+    browser.send_to(IMPORT, &preview, &[("import", "1")]).await.says(200, "The file is imported");
+    assert_eq!(world.count("SELECT count(*) FROM users WHERE family_name = 'Roe'").await, 1);
+    world.end().await;
+}
+
+#[tokio::test]
 async fn the_console_imports_the_columns_of_attributes() {
     let world = World::with_console().await;
     world.declare_attributes().await;
