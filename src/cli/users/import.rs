@@ -1,8 +1,6 @@
-//! `hellojohn users import`: users of another system, from a file.
+//! `hellojohn users import`: users of another system, from one or several files.
 
 use std::collections::{BTreeMap, VecDeque};
-use std::fs::File;
-use std::io::{BufRead, BufReader};
 use std::path::PathBuf;
 
 use clap::Args;
@@ -15,6 +13,7 @@ use hellojohn_crypto::password::FirebaseProject;
 use hellojohn_import::user_file::{ColumnChoice, Columns, DryRunMemory, UserRecord, UserRecords};
 use serde_json::Value;
 
+use super::import_files::{join_files, open_users, unreadable};
 use super::progress::ImportProgress;
 use super::report::ImportReport;
 use super::sender::{BulkClient, NotSent};
@@ -26,13 +25,12 @@ use crate::runtime::block_on;
 
 /// Most bytes of one batch; half of what a node takes unless HTTP_MAX_BODY_BYTES says otherwise.
 const MAX_BYTES: usize = 512 * 1024;
-/// How much of the file is read at once.
-const BUFFER: usize = 256 * 1024;
 
 /// Import users from another system, with their password hashes
 ///
 /// FILE contains JSON Lines, a JSON array, or CSV with a header. The command reads exports of Keycloak, Auth0,
-/// Firebase, Supabase, WordPress, Okta and Cognito without conversion. A record can have up to 64 KiB.
+/// Clerk, Firebase, Supabase, WordPress, Okta, Cognito and Entra ID without conversion. A record can have up to 64 KiB.
+/// Several files are joined by the users' ids, for example Auth0's profiles and hashes.
 ///
 /// A user needs email or username. The other fields are id (or sub, a UUID), email_verified, password_hash,
 /// totp_secret (Base32), roles, groups, given_name, family_name, picture, locale, custom (an object), status (active,
@@ -52,12 +50,13 @@ const BUFFER: usize = 256 * 1024;
   hellojohn users import users.jsonl --tenant acme --dry-run
   hellojohn users import users.jsonl --tenant acme --report refused.jsonl
   hellojohn users import staff.csv --tenant acme --map email=login --map custom.team=Department
+  hellojohn users import profiles.json hashes.json --tenant acme --map roles=app_metadata.roles
   hellojohn users import firebase.json --tenant acme --firebase-config hash_config.txt
   zcat users.jsonl.gz | hellojohn users import - --tenant acme --output json")]
 pub struct Import {
-    /// File with JSON Lines, JSON or CSV, or - for standard input
-    #[arg(value_name = "FILE")]
-    file: PathBuf,
+    /// Files with JSON Lines, JSON or CSV, or - for standard input
+    #[arg(value_name = "FILE", required = true)]
+    files: Vec<PathBuf>,
     /// Tenant to import the users into
     #[arg(long, value_name = "SLUG", value_parser = Slug::parse)]
     tenant: Slug,
@@ -73,7 +72,7 @@ pub struct Import {
     /// File for refused lines. Each reason is a JSON object with line, field, code and message
     #[arg(long, value_name = "FILE")]
     report: Option<PathBuf>,
-    /// Read a field from a column with a different name, or leave it out with FIELD=; repeatable
+    /// Read a field from a column with a different name or from a nested field, or leave it out with FIELD=; repeatable
     #[arg(long, value_name = "FIELD=COLUMN", value_parser = ColumnChoice::parse)]
     map: Vec<ColumnChoice>,
     /// File with the password hash parameters from Firebase's console. Its signer key is neither sent nor stored
@@ -136,19 +135,24 @@ struct ImportRun<'a, 's> {
 impl Import {
     pub fn run(&self, context: &mut CommandContext<'_>) -> Result<ExitKind, CommandError> {
         block_on(async {
-            let (source, bytes) = self.open()?;
+            let (first, others) = self.split_files()?;
             let mut columns = Columns::new(self.map.clone(), self.firebase()?, context.clock.now());
             columns.zone = self.zone.zone.clone().unwrap_or_default();
-            let mut records = UserRecords::open(source, columns).map_err(|error| {
-                CommandError::usage(format!("cannot import {}", self.file.display()))
-                    .because(error.to_string())
-            })?;
-            let report = ImportReport::new(self.report.as_deref(), &self.file)?;
+            columns.is_joined = !others.is_empty();
+            let (mut records, mut bytes) = open_users(first, columns)?;
+            let mut report = ImportReport::new(self.report.as_deref(), &self.files)?;
             let mut sender = BulkClient::new(&self.connection, context).await?;
             sender.updates_users = self.update;
-            if records.is_csv() {
-                let tenant = Box::pin(sender.get(&GetTenant::call(&self.tenant), context)).await?;
-                records.columns.attributes = declared_kinds(&tenant.json);
+            if records.is_csv() || !others.is_empty() {
+                match Box::pin(sender.get(&GetTenant::call(&self.tenant), context)).await {
+                    // A join of JSON needs no right to read the tenant. The summary names the columns that are left out.
+                    Err(failure) if failure.exit == ExitKind::NotAuthorised && !others.is_empty() => {}
+                    tenant => records.columns.attributes = declared_kinds(&tenant?.json),
+                }
+            }
+            if !others.is_empty() {
+                (records, report.places) = join_files(first, records, others)?;
+                bytes = None;
             }
             let progress = ImportProgress::new(bytes, context);
             let mut run = ImportRun {
@@ -172,7 +176,7 @@ impl Import {
             if report.counts.lines() == 0 {
                 context.terminal.note("warning: the file has no users; check that the export succeeded");
             }
-            report.show(self.dry_run, &records.columns.left_out, context)?;
+            report.show(self.dry_run, &records.columns, context)?;
             Ok(if report.counts.refused == 0 { ExitKind::Ok } else { ExitKind::Failed })
         })
     }
@@ -188,25 +192,14 @@ impl Import {
         })
     }
 
-    fn open(&self) -> Result<(Box<dyn BufRead>, Option<u64>), CommandError> {
-        if self.file.as_os_str() == "-" {
-            return Ok((Box::new(BufReader::with_capacity(BUFFER, std::io::stdin())), None));
-        }
-        let failed = |error: std::io::Error| {
-            CommandError::usage(format!("cannot read {}", self.file.display())).because(error.to_string())
-        };
-        let file = File::open(&self.file).map_err(failed)?;
-        let metadata = file.metadata().map_err(failed)?;
-        // The length of a pipe is unknown.
-        let bytes = metadata.is_file().then_some(metadata.len());
-        Ok((Box::new(BufReader::with_capacity(BUFFER, file)), bytes))
+    fn split_files(&self) -> Result<(&PathBuf, &[PathBuf]), CommandError> {
+        self.files.split_first().ok_or_else(|| CommandError::usage("name a file to import"))
     }
 
     async fn all(&self, records: &mut UserRecords, run: &mut ImportRun<'_, '_>) -> Result<(), CommandError> {
         let mut batch = UserBatch::default();
-        let unread = |error: std::io::Error| {
-            CommandError::failed(format!("cannot read {}", self.file.display())).because(error.to_string())
-        };
+        let (path, _) = self.split_files()?;
+        let unread = |error: std::io::Error| unreadable(path, &error);
         while let Some(UserRecord { number, end, mut user }) = records.next_record().map_err(unread)? {
             if let Some(user) = user.as_mut().ok().filter(|user| self.password_hook && user.is_object()) {
                 field!(ImportedUserSchema.password_hook).set(user, Value::Bool(true));
@@ -267,7 +260,8 @@ impl ImportRun<'_, '_> {
                     self.report.refuse(*first, &[reason], &self.progress, self.context)?;
                 }
                 Err(NotSent::Failed(failure)) => {
-                    return Err(failure.while_doing(format!("cannot import line {first} and those after it")));
+                    let first = self.report.name_line(*first);
+                    return Err(failure.while_doing(format!("cannot import {first} and those after it")));
                 }
             }
         }

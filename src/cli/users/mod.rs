@@ -8,6 +8,7 @@ mod devices;
 mod expire;
 mod history;
 mod import;
+mod import_files;
 mod invite;
 mod list;
 mod mails;

@@ -1,11 +1,11 @@
 //! The result of an import: counts, and each refused line with its reason.
 
-use std::collections::BTreeSet;
 use std::fs::File;
 use std::io::{BufWriter, Write as _};
 use std::path::{Path, PathBuf};
 
 use hellojohn_api::operations::import::LineProblem;
+use hellojohn_import::user_file::{Columns, RecordPlace};
 use serde::Serialize;
 use serde_json::{Value, json};
 
@@ -16,6 +16,9 @@ use crate::terminal::{Output, pairs};
 
 #[derive(Serialize)]
 struct RefusedLine<'a> {
+    /// Only in an import of several files.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    file: Option<&'a str>,
     line: u64,
     field: &'a str,
     code: &'a str,
@@ -50,34 +53,56 @@ impl LineCounts {
 /// The report of one import.
 pub(super) struct ImportReport {
     pub(super) counts: LineCounts,
+    /// Where each user of a join stands. Empty for a single file, whose records are numbered by their lines.
+    pub(super) places: Vec<RecordPlace>,
     file: Option<(PathBuf, BufWriter<File>)>,
 }
 
 impl ImportReport {
     /// Refusals go into `file`, else to standard error.
-    pub(super) fn new(file: Option<&Path>, input: &Path) -> Result<Self, CommandError> {
-        let Some(path) = file else { return Ok(Self { counts: LineCounts::default(), file: None }) };
+    pub(super) fn new(file: Option<&Path>, inputs: &[PathBuf]) -> Result<Self, CommandError> {
+        let Some(path) = file else {
+            return Ok(Self { counts: LineCounts::default(), places: Vec::new(), file: None });
+        };
         let same = |one: &Path, other: &Path| matches!((one.canonicalize(), other.canonicalize()), (Ok(one), Ok(other)) if one == other);
-        if same(path, input) {
+        if inputs.iter().any(|input| same(path, input)) {
             return Err(CommandError::usage("--report names the file that is imported"));
         }
         let file = File::create(path).map_err(|error| {
             CommandError::usage(format!("cannot write {}", path.display())).because(error.to_string())
         })?;
-        Ok(Self { counts: LineCounts::default(), file: Some((path.to_owned(), BufWriter::new(file))) })
+        Ok(Self {
+            counts: LineCounts::default(),
+            places: Vec::new(),
+            file: Some((path.to_owned(), BufWriter::new(file))),
+        })
+    }
+
+    fn place_of(&self, number: u64) -> Option<&RecordPlace> {
+        self.places.get(usize::try_from(number).ok()?.checked_sub(1)?)
+    }
+
+    pub(super) fn name_line(&self, number: u64) -> String {
+        match self.place_of(number) {
+            Some(RecordPlace { file, line }) => format!("line {line} of {file}"),
+            None => format!("line {number}"),
+        }
     }
 
     /// Tells why a line is no account.
     pub(super) fn refuse(
         &mut self,
-        line: u64,
+        number: u64,
         reasons: &[LineProblem],
         progress: &ImportProgress,
         context: &mut CommandContext<'_>,
     ) -> Result<(), CommandError> {
         self.counts.refused += 1;
+        let (place, name) = (self.place_of(number).cloned(), self.name_line(number));
+        let (input, line) =
+            place.as_ref().map_or((None, number), |place| (Some(place.file.as_str()), place.line));
         for LineProblem { field, code, message } in reasons {
-            let refusal = serde_json::to_string(&RefusedLine { line, field, code, message })
+            let refusal = serde_json::to_string(&RefusedLine { file: input, line, field, code, message })
                 .map_err(|error| CommandError::failed(error.to_string()))?;
             match (&mut self.file, context.terminal.output()) {
                 (Some((path, file)), _) => {
@@ -86,7 +111,7 @@ impl ImportReport {
                 (None, Output::Json) => progress.aside(|| context.terminal.note(&refusal)),
                 (None, Output::Human) => {
                     let at = if field.is_empty() { String::new() } else { format!("{field}: ") };
-                    progress.aside(|| context.terminal.note(&format!("line {line}: {at}{message} [{code}]")));
+                    progress.aside(|| context.terminal.note(&format!("{name}: {at}{message} [{code}]")));
                 }
             }
         }
@@ -105,7 +130,7 @@ impl ImportReport {
     pub(super) fn show(
         &self,
         dry_run: bool,
-        left_out: &BTreeSet<String>,
+        columns: &Columns,
         context: &mut CommandContext<'_>,
     ) -> Result<(), CommandError> {
         let LineCounts { created, updated, unchanged, refused } = self.counts;
@@ -114,8 +139,18 @@ impl ImportReport {
             "lines": self.counts.lines(), "created": created, "updated": updated, "unchanged": unchanged, "refused": refused,
             "dry_run": dry_run, "report": path.clone().map_or(Value::Null, Value::String),
         });
+        let (left_out, warnings) = (&columns.left_out, columns.warnings());
         if let Some(members) = document.as_object_mut().filter(|_| !left_out.is_empty()) {
             members.insert("columns_left_out".to_owned(), json!(left_out));
+        }
+        match context.terminal.output() {
+            Output::Json if !warnings.is_empty() => document["warnings"] = json!(warnings),
+            Output::Json => {}
+            Output::Human => {
+                for warning in &warnings {
+                    context.terminal.note(&format!("warning: {warning}"));
+                }
+            }
         }
         context.terminal.show(&document, || {
             let would = if dry_run { "would be " } else { "" };

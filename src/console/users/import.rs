@@ -49,7 +49,7 @@ async fn run(visit: &Visit) -> Result<Value, ApiProblem> {
         .iter()
         .map(|(name, attribute)| (name.clone(), attribute.kind))
         .collect();
-    let (records, left_out) =
+    let (records, columns) =
         tokio::task::spawn_blocking(move || read(file, columns)).await.map_err(Error::internal)??;
     let (mut lines, mut users, mut refused) = (Vec::new(), Vec::new(), Vec::new());
     for UserRecord { number, user, .. } in records {
@@ -92,7 +92,8 @@ async fn run(visit: &Visit) -> Result<Value, ApiProblem> {
         "is_preview": is_preview,
         "people": new.iter().take(SHOWN_USERS).copied().map(preview_of).collect::<Vec<_>>(),
         "refused": refused.iter().take(SHOWN_REFUSALS).collect::<Vec<_>>(),
-        "left_out": left_out,
+        "left_out": columns.left_out,
+        "file_warnings": columns.warnings(),
         "file": Some(visit.value("file")).filter(|file| is_preview && file.len() <= MAX_CARRIED),
     }))
 }
@@ -109,8 +110,8 @@ fn preview_of(user: &Value) -> Value {
     })
 }
 
-/// The records of the file, and the columns that are no member.
-fn read(file: Vec<u8>, columns: Columns) -> Result<(Vec<UserRecord>, Vec<String>), Error> {
+/// The records of the file, and what was found in its columns.
+fn read(file: Vec<u8>, columns: Columns) -> Result<(Vec<UserRecord>, Columns), Error> {
     let unusable = |why: String| Error::invalid_field("file", "unreadable", why);
     let too_large = || {
         let why = format!(
@@ -133,5 +134,5 @@ fn read(file: Vec<u8>, columns: Columns) -> Result<(Vec<UserRecord>, Vec<String>
     if records.is_empty() {
         return Err(unusable("has no users in it".to_owned()));
     }
-    Ok((records, file.columns.left_out.into_iter().collect()))
+    Ok((records, file.columns))
 }

@@ -32,6 +32,11 @@ pub(super) fn is_blank(value: &Value) -> bool {
     value.is_null() || value == ""
 }
 
+/// The same for a value of JSON and its cell in CSV.
+pub(super) fn plain_text(value: &Value) -> String {
+    value.as_str().map_or_else(|| value.to_string(), str::to_owned)
+}
+
 /// The name in lower case, with letters and digits only.
 pub(super) fn simplified(name: &str) -> String {
     letters(name).collect()

@@ -53,9 +53,19 @@ const CLOSED_SINCE: &[&str] = &[
 ];
 const STATUS_WORDS: &[&str] =
     &["status", "accountstatus", "userstatus", "accountstate", "userstate", "statusreadonly"];
-/// The second factors of Auth0 and Firebase as lists, and the flags of Cognito and ASP.NET Identity.
-const SECOND_FACTORS: &[&str] =
-    &["mfafactors", "multifactor", "mfainfo", "mfaenabled", "cognitomfaenabled", "twofactorenabled"];
+/// The second factors of Auth0, Firebase and Cognito as lists, and the flags of Cognito and ASP.NET Identity.
+const SECOND_FACTORS: &[&str] = &[
+    "mfafactors",
+    "multifactor",
+    "mfainfo",
+    "mfaoptions",
+    "usermfasettinglist",
+    "mfaenabled",
+    "cognitomfaenabled",
+    "twofactorenabled",
+];
+/// Stands in `totp_secret` for a user with MFA, until the other files have been searched for the secret.
+pub(super) const AWAITED_SECRET: Value = Value::Bool(true);
 /// The bit `ACCOUNTDISABLE` in Active Directory's `userAccountControl`.
 const ACCOUNT_DISABLE: u32 = 2;
 /// Active Directory's `accountExpires` counts tenths of a microsecond since 1601.
@@ -144,9 +154,13 @@ pub(super) fn check_second_factor(cells: &Cells, account: &Map<String, Value>) -
     {
         return Ok(());
     }
+    Err(missing_secret())
+}
+
+pub(super) fn missing_secret() -> LineProblem {
     let message = "is missing, and the user's other second factors cannot be imported; \
         --map totp_secret= imports without MFA";
-    Err(LineProblem { field: "totp_secret".to_owned(), ..LineProblem::of_line("invalid", message) })
+    LineProblem { field: "totp_secret".to_owned(), ..LineProblem::of_line("invalid", message) }
 }
 
 fn is_date(at: &Value) -> bool {

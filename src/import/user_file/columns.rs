@@ -13,15 +13,16 @@ use uuid::Uuid;
 
 use super::cells::{Cells, is_blank, simplified};
 use super::expiries::resolve_expiries;
-use super::{closed, keycloak};
+use super::{closed, keycloak, paths, vendors};
 
 /// Our members, each with the names that it has elsewhere: in lower case, letters and digits only, the best first.
-const MEMBERS: [(&str, &[&str]); 23] = [
-    ("email", &["email", "useremail", "emailaddress", "primaryemail", "mail"]),
+const MEMBERS: [(&str, &[&str]); 24] = [
+    ("email", &["email", "useremail", "emailaddress", "primaryemail", "mail", "primaryemailaddress"]),
     ("id", &["sub", "id", "localid", "userid"]),
     ("username", &["preferredusername", "username", "userlogin", "cognitousername", "samaccountname"]),
     ("roles", &["roles"]),
     ("groups", &["groups"]),
+    ("organizations", &["organizations"]),
     ("roles_expire_at", &["rolesexpireat"]),
     ("expires_at", &["expiresat"]),
     ("skip_default_groups", &["skipdefaultgroups"]),
@@ -45,9 +46,9 @@ const MEMBERS: [(&str, &[&str]); 23] = [
     ("created_at", &["createdat", "createdtimestamp", "userregistered", "datejoined", "created"]),
 ];
 
-/// Members that only an export of Firebase, Keycloak, Auth0, Supabase or WordPress has. A file of JSON without one is
+/// Members that only an export of Firebase, Keycloak, Auth0, Clerk, Cognito, Supabase or WordPress has. A file of JSON without one is
 /// in our form, and goes to the server with only its expiries resolved.
-const MARKS: [&str; 12] = [
+const MARKS: [&str; 15] = [
     "localId",
     "credentials",
     "createdTimestamp",
@@ -55,6 +56,9 @@ const MARKS: [&str; 12] = [
     "mfa_factors",
     "_id",
     "user_id",
+    "Email Verified",
+    "primary_email_address",
+    "UserCreateDate",
     "encrypted_password",
     "email_confirmed_at",
     "raw_user_meta_data",
@@ -62,7 +66,7 @@ const MARKS: [&str; 12] = [
     "user_email",
 ];
 
-/// `--map email=login`. Without a column, the field is left out.
+/// `--map email=login`, or a path such as `app_metadata.plan`. Without a column, the field is left out.
 #[derive(Debug, Clone)]
 pub struct ColumnChoice {
     member: String,
@@ -78,8 +82,10 @@ impl ColumnChoice {
                 MEMBERS.map(|(known, _)| known).join(", ")
             ));
         }
-        let own = MEMBERS.iter().find(|(_, names)| names.contains(&simplified(column).as_str()));
-        match own.map(|(own, _)| *own).filter(|own| *own != member) {
+        let named =
+            |name: &str| MEMBERS.into_iter().find(|(_, names)| names.contains(&simplified(name).as_str()));
+        let own = named(column).or_else(|| named(column.rsplit_once('.')?.1));
+        match own.map(|(own, _)| own).filter(|own| *own != member) {
             Some("password_hash") => return Err("a column of passwords can only be password_hash".to_owned()),
             Some("totp_secret") => return Err("a column of TOTP secrets can only be totp_secret".to_owned()),
             _ => {}
@@ -95,7 +101,15 @@ pub struct Columns {
     firebase: Option<FirebaseProject>,
     now: Timestamp,
     /// Whether a record had one of the [`MARKS`].
-    is_export: bool,
+    pub(super) is_export: bool,
+    /// Whether other files complete the records, as in [`UserJoin`](super::UserJoin).
+    pub is_joined: bool,
+    /// The chosen columns that had a value in some record.
+    matched: BTreeSet<String>,
+    /// Whether a hash of Auth0 came without a word on its user's block.
+    pub(super) lacks_blocks: bool,
+    /// The warnings of a join.
+    pub(super) notes: Vec<String>,
     /// The zone of the expiries that name none.
     pub zone: DayZone,
     /// The attributes that the tenant declares. A column of CSV can be named after one.
@@ -116,10 +130,31 @@ impl Columns {
             firebase,
             now,
             is_export: false,
+            is_joined: false,
+            matched: BTreeSet::new(),
+            lacks_blocks: false,
+            notes: Vec::new(),
             zone: DayZone::default(),
             attributes: BTreeMap::new(),
             left_out: BTreeSet::new(),
         }
+    }
+
+    /// What the operator should know after the last record.
+    pub fn warnings(&self) -> Vec<String> {
+        let unmatched = self
+            .choices
+            .iter()
+            .filter(|choice| !choice.column.is_empty() && !self.matched.contains(&choice.column))
+            .map(|ColumnChoice { member, column }| {
+                format!("--map {member}={column} matches no record; check the name")
+            });
+        let blocks = "Auth0's export of hashes does not say which users are blocked, so they can log in here; \
+            pass its export of profiles too: hellojohn users import PROFILES HASHES";
+        unmatched
+            .chain(self.lacks_blocks.then(|| blocks.to_owned()))
+            .chain(self.notes.iter().cloned())
+            .collect()
     }
 
     pub(super) fn note_form(&mut self, record: &Value) {
@@ -140,13 +175,18 @@ impl Columns {
     /// What is wrong with the line. It repeats none of it, because a line that is no header may have a password.
     pub(super) fn check_header(&self, header: &[String]) -> Result<(), String> {
         let has = |name: &str| header.iter().any(|column| simplified(column) == simplified(name));
-        if let Some(choice) =
-            self.choices.iter().find(|choice| !choice.column.is_empty() && !has(&choice.column))
+        let has_path =
+            |path: &str| has(path) || header.iter().any(|column| paths::begins_with_column(path, column));
+        if !self.is_joined
+            && let Some(choice) =
+                self.choices.iter().find(|choice| !choice.column.is_empty() && !has_path(&choice.column))
         {
             return Err(format!("has no column {}, which --map names", choice.column));
         }
-        let [(_, names_of_email), ..] = MEMBERS;
-        if self.is_chosen("email") || names_of_email.iter().any(|name| has(name)) {
+        let [(_, names_of_email), (_, names_of_id), ..] = MEMBERS;
+        let has_email = self.is_chosen("email") || names_of_email.iter().any(|name| has(name));
+        let has_id = self.is_chosen("id") || names_of_id.iter().any(|name| has(name));
+        if has_email || has("userPrincipalName") || (self.is_joined && has_id) {
             return Ok(());
         }
         Err("is neither JSON nor a header of CSV with a column email; remove any text above JSON, or name the \
@@ -164,6 +204,9 @@ impl Columns {
             }
             other => return Ok(other),
         };
+        vendors::flatten_cognito(&mut cells);
+        let (is_supabase, is_auth0_hash) = (vendors::is_supabase(&cells), vendors::is_auth0_hash(&cells));
+        self.lacks_blocks |= is_auth0_hash && cells.get("blocked").is_none();
         closed::prepare(&mut cells, is_row);
         cells.0.retain(|_, value| !is_blank(value));
         keycloak::translate(&mut cells)?;
@@ -171,28 +214,35 @@ impl Columns {
         for ColumnChoice { member, column } in self.choices.iter().filter(|choice| !choice.column.is_empty())
         {
             let name = simplified(column);
-            match member.strip_prefix("custom.") {
-                // A copy, because the column may also say whether the account is open.
-                Some(attribute) => {
-                    custom.extend(cells.get(&name).map(|value| (attribute.to_owned(), value.clone())));
-                }
-                None => account.extend(cells.take(&[&name]).map(|value| (member.clone(), value))),
-            }
+            let attribute = member.strip_prefix("custom.");
+            // An attribute gets a copy, because the column may also say whether the account is open.
+            let whole = if attribute.is_some() { cells.get(&name).cloned() } else { cells.take(&[&name]) };
+            let Some(value) = whole.or_else(|| paths::find(&cells, column)) else { continue };
+            self.matched.insert(column.clone());
+            match attribute {
+                Some(attribute) => custom.insert(attribute.to_owned(), value),
+                None => account.insert(member.clone(), value),
+            };
         }
         let is_firebase = cells.0.contains_key("localId");
         for (member, names) in MEMBERS {
-            // JSON has no header against which a chosen name was checked, so the usual names stand in for it.
-            let is_chosen = (is_row && self.is_chosen(member)) || self.is_left_out(member);
+            // Only a single file of CSV is known to have the chosen column. Elsewhere the usual names stand in for it.
+            let is_chosen = (is_row && !self.is_joined && self.is_chosen(member)) || self.is_left_out(member);
             if !is_chosen && !account.contains_key(member) {
                 account.extend(cells.take(names).map(|value| (member.to_owned(), value)));
             }
         }
+        if is_auth0_hash && !self.is_chosen("id") {
+            vendors::derive_auth0_id(&mut cells, &mut account);
+        }
+        vendors::derive_identity(&mut cells, &mut account, |member| !self.is_chosen(member));
         // Applications may still know the user by an id that cannot be ours.
         if account.get("id").is_some_and(|id| id.as_str().is_none_or(|id| Uuid::parse_str(id).is_err())) {
             let id = account.remove("id").unwrap_or_default();
             custom.insert("former_id".to_owned(), id.get("$oid").cloned().unwrap_or(id));
         }
         derive_members(&mut cells, &mut account);
+        self.derive_from_vendors(&mut cells, &mut account, is_supabase);
         resolve_expiries(&mut account, &self.zone);
         closed::derive_status(&mut cells, &mut account, self.is_chosen("status"), &self.zone, self.now);
         closed::derive_expiry(&mut cells, &mut account, self.is_left_out("expires_at"), self.now);
@@ -208,7 +258,12 @@ impl Columns {
         }
         keycloak::convert_login(&mut cells, &mut account, |member| self.is_left_out(member))?;
         if !self.is_left_out("totp_secret") {
-            closed::check_second_factor(&cells, &account)?;
+            match closed::check_second_factor(&cells, &account) {
+                Err(_) if self.is_joined => {
+                    account.insert("totp_secret".to_owned(), closed::AWAITED_SECRET);
+                }
+                checked => checked?,
+            }
         }
         cells.0.retain(|name, _| {
             self.choices.iter().all(|choice| simplified(&choice.column) != simplified(name))
@@ -226,6 +281,19 @@ impl Columns {
         let room = 64_usize.saturating_sub(self.left_out.len());
         self.left_out.extend(cells.0.into_iter().map(|(name, _)| name).take(room));
         Ok(account.into())
+    }
+
+    fn derive_from_vendors(&self, cells: &mut Cells, account: &mut Map<String, Value>, is_supabase: bool) {
+        if !self.is_chosen("email_verified") {
+            vendors::derive_verification(cells, account, is_supabase);
+        }
+        if !self.is_chosen("given_name") && !self.is_chosen("family_name") {
+            vendors::derive_names(cells, account);
+        }
+        // A user can have several such rows, which only a join brings together.
+        if self.is_joined && !self.is_chosen("organizations") {
+            vendors::derive_membership(cells, account);
+        }
     }
 
     /// Takes the remaining cells that are named after attributes, and splits those of lists.

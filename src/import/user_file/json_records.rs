@@ -7,7 +7,7 @@ use std::io::{
 
 use super::lines::{InputLine, MAX_LINE};
 
-/// The member under which Firebase and Keycloak list users.
+/// The member under which Firebase, Keycloak and, with a capital, Cognito list users.
 const LIST: &[u8] = b"users";
 /// Most bytes of a string that are compared.
 const MAX_NAME: usize = 255;
@@ -77,7 +77,9 @@ impl<R: BufRead> JsonRecords<R> {
                     }
                     self.depth += 1;
                 }
-                b'[' if self.depth == 0 || (self.depth == 1 && self.list.is_none() && self.name == LIST) => {
+                b'[' if self.depth == 0
+                    || (self.depth == 1 && self.list.is_none() && self.name.eq_ignore_ascii_case(LIST)) =>
+                {
                     if *self.first_realm.get_or_insert_with(|| self.realm.clone()) != self.realm {
                         return Err(self.fault(SEVERAL_REALMS));
                     }

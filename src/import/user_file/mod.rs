@@ -7,11 +7,19 @@ mod columns;
 mod csv_header;
 mod dry_run;
 mod expiries;
+mod firebase_csv;
+mod join;
 mod json_records;
 mod keycloak;
 mod lines;
+mod other_formats;
+mod paths;
 mod records;
+#[cfg(test)]
+mod vendor_tests;
+mod vendors;
 
 pub use columns::{ColumnChoice, Columns};
 pub use dry_run::DryRunMemory;
+pub use join::{RecordPlace, UserJoin};
 pub use records::{UserRecord, UserRecords};

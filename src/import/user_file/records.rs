@@ -17,6 +17,7 @@ use super::columns::{Columns, is_known_column};
 use super::csv_header::{self, HeaderPlace};
 use super::json_records::JsonRecords;
 use super::lines::{InputLine, Lines, MAX_LINE};
+use super::{firebase_csv, other_formats};
 
 /// The first records, which decide whether the file is an export of another system.
 const READ_AHEAD: usize = 1000;
@@ -55,6 +56,8 @@ enum RecordFormat {
     Json(JsonRecords<Source>),
     /// With the names in its header, and the number of lines before that.
     Csv(Box<CsvReader>, Vec<String>, u64),
+    /// Of several files. All records are read ahead, and are accounts already.
+    Joined,
 }
 
 impl RecordFormat {
@@ -63,6 +66,7 @@ impl RecordFormat {
             Self::JsonLines(lines) => Ok(lines.next()?.map(of_json)),
             Self::Json(records) => Ok(records.next()?.map(of_json)),
             Self::Csv(reader, header, before) => next_row(reader, header, *before),
+            Self::Joined => Ok(None),
         }
     }
 }
@@ -91,7 +95,8 @@ impl UserRecords {
         let mut lines = text.lines().filter(|line| !line.trim().is_empty());
         let (first, second) = (lines.next().unwrap_or("{}"), lines.next().unwrap_or_default());
         let is_user = |line: &str| {
-            serde_json::from_str::<Map<String, Value>>(line).is_ok_and(|one| !one.contains_key("users"))
+            serde_json::from_str::<Map<String, Value>>(line)
+                .is_ok_and(|one| !one.contains_key("users") && !one.contains_key("Users"))
         };
         let header = csv_header::find(&head, |names| {
             columns
@@ -103,12 +108,21 @@ impl UserRecords {
         let mut format = match first.trim_start().bytes().next() {
             // An array may have one object a line, too. In JSON Lines the first line may be the damaged one.
             Some(b'[') => RecordFormat::Json(JsonRecords::new(source)),
-            _ if is_user(first) || (is_user(second) && !first.contains("\"users\"")) => {
+            _ if is_user(first) || (is_user(second) && !first.to_ascii_lowercase().contains("\"users\"")) => {
                 RecordFormat::JsonLines(Lines::new(source))
             }
             Some(b'{') => RecordFormat::Json(JsonRecords::new(source)),
-            _ => csv_format(source, header, &columns)?,
+            _ if firebase_csv::is_row(first) => firebase_format(source, &columns)?,
+            _ => {
+                let format = csv_format(source, header, &columns);
+                match other_formats::recognise(&text, format.is_ok()) {
+                    Some(advice) => return Err(io::Error::new(io::ErrorKind::InvalidData, advice).into()),
+                    None => format?,
+                }
+            }
         };
+        // The columns may come from another file.
+        columns.is_export = false;
         let mut ahead = VecDeque::new();
         while ahead.len() < READ_AHEAD
             && let Some(record) = format.read()?
@@ -121,12 +135,19 @@ impl UserRecords {
         Ok(Self { format, ahead, columns, last: 0 })
     }
 
+    pub(super) fn of_joined(records: Vec<UserRecord>, columns: Columns) -> Self {
+        Self { format: RecordFormat::Joined, ahead: records.into(), columns, last: 0 }
+    }
+
     pub fn is_csv(&self) -> bool {
         matches!(self.format, RecordFormat::Csv(..))
     }
 
     pub fn next_record(&mut self) -> io::Result<Option<UserRecord>> {
         let record = if self.ahead.is_empty() { self.format.read()? } else { self.ahead.pop_front() };
+        if matches!(self.format, RecordFormat::Joined) {
+            return Ok(record);
+        }
         let Some(UserRecord { number, end, user }) = record else { return Ok(None) };
         self.last = number.max(self.last + 1);
         let is_row = self.is_csv();
@@ -160,10 +181,25 @@ fn csv_format(mut source: Source, place: HeaderPlace, columns: &Columns) -> io::
         .flexible(true)
         .from_reader(source.take(MOST_FOR_A_ROW));
     let header = csv_header::names(reader.byte_headers()?);
+    checked_csv(reader, header, place.lines_before, columns)
+}
+
+fn firebase_format(source: Source, columns: &Columns) -> io::Result<RecordFormat> {
+    let reader =
+        csv::ReaderBuilder::new().has_headers(false).flexible(true).from_reader(source.take(MOST_FOR_A_ROW));
+    checked_csv(reader, firebase_csv::header(), 0, columns)
+}
+
+fn checked_csv(
+    reader: CsvReader,
+    header: Vec<String>,
+    before: u64,
+    columns: &Columns,
+) -> io::Result<RecordFormat> {
     columns
         .check_header(&header)
         .map_err(|why| io::Error::new(io::ErrorKind::InvalidData, format!("line 1 {why}")))?;
-    Ok(RecordFormat::Csv(Box::new(reader), header, place.lines_before))
+    Ok(RecordFormat::Csv(Box::new(reader), header, before))
 }
 
 fn next_row(reader: &mut CsvReader, header: &[String], before: u64) -> io::Result<Option<UserRecord>> {
@@ -176,14 +212,17 @@ fn next_row(reader: &mut CsvReader, header: &[String], before: u64) -> io::Resul
         }
     }
     // After CRLF the reader is still at the end of the line before; the caller counts on from the last record.
-    let number = before + row.position().map_or(0, csv::Position::line).max(2);
+    let number =
+        before + row.position().map_or(0, csv::Position::line).max(1 + u64::from(reader.has_headers()));
     if reader.get_ref().limit() == 0 {
         return Err(io::Error::new(
             io::ErrorKind::InvalidData,
             format!("line {number} does not end; look for a missing quote"),
         ));
     }
-    Ok(Some(UserRecord { number, end: reader.position().byte(), user: of_row(header, &row) }))
+    let fitted = if reader.has_headers() { Ok(()) } else { firebase_csv::fit(&mut row) };
+    let user = fitted.and_then(|()| of_row(header, &row));
+    Ok(Some(UserRecord { number, end: reader.position().byte(), user }))
 }
 
 fn of_row(header: &[String], row: &csv::ByteRecord) -> Result<Value, LineProblem> {
@@ -193,7 +232,10 @@ fn of_row(header: &[String], row: &csv::ByteRecord) -> Result<Value, LineProblem
     if row.len() == 1 && row.as_slice().starts_with(FENCE) {
         return Err(LineProblem::of_line("malformed_csv", IS_FENCE));
     }
-    if row.len() != header.len() {
+    // Clerk's rows can lack their last cell, which is not read. Any other missing cell could be a block.
+    let is_clerks =
+        row.len() + 1 == header.len() && header.last().is_some_and(|name| name == "password_hasher");
+    if row.len() != header.len() && !is_clerks {
         let message =
             format!("has {} cells and the header {}; look for a missing quote", row.len(), header.len());
         return Err(LineProblem::of_line("malformed_csv", &message));
@@ -291,10 +333,8 @@ mod tests {
             read("email,status,status\na@example.com,disabled,active").unwrap()[0].1,
             Err("malformed_csv".to_owned())
         );
-        for other in ["ann@example.com,secret\n", "<users/>", "INSERT INTO users VALUES (1);"] {
-            let error = read(other).unwrap_err();
-            assert!(error.starts_with("line 1 is neither JSON nor") && !error.contains("secret"), "{error}");
-        }
+        let error = read("ann@example.com,secret\n").unwrap_err();
+        assert!(error.starts_with("line 1 is neither JSON nor") && !error.contains("secret"), "{error}");
     }
 
     #[test]

@@ -115,6 +115,40 @@ async fn a_thousand_people_of_each_system_arrive_with_their_passwords() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn profiles_and_hashes_of_auth0_are_joined_in_any_order() {
+    let world = World::new().await;
+    world.wait_for_newest_format().await;
+    let ((url, _), root) = (serve(world.router.clone(), &[]).await, world.root());
+    let directory = tempfile::tempdir().unwrap();
+    let profile = |n: usize| {
+        json!({"user_id": format!("auth0|{n:024x}"), "email": format!("u{n}@auth0.example"), "given_name": "Ann",
+            "blocked": n == 1, "app_metadata": {"plan": "gold"}})
+    };
+    std::fs::write(directory.path().join("profiles"), json!([profile(0), profile(1)]).to_string()).unwrap();
+    std::fs::write(directory.path().join("hashes"), [0, 1, 2].map(auth0).concat()).unwrap();
+    for (files, result) in [("DIR/hashes DIR/profiles", "created"), ("DIR/profiles DIR/hashes", "unchanged")]
+    {
+        let command = format!(
+            "hellojohn users import {files} --tenant acme --output json --map custom.plan=app_metadata.plan \
+            --map locale=app_metadata.lang"
+        );
+        let done = ran(&url, directory.path(), &command, Some(&root)).await;
+        assert_eq!((done.code, &done.json()[result]), (1, &json!(2)), "{} {}", done.out, done.err);
+        assert!(done.json()["warnings"][0].as_str().unwrap().contains("app_metadata.lang matches no record"));
+        let refused: Value = serde_json::from_str(&done.err).unwrap();
+        assert_eq!((&refused["line"], &refused["code"]), (&json!(3), &json!("no_profile")));
+        assert!(refused["file"].as_str().unwrap().ends_with("hashes"));
+    }
+    for (n, status) in [(0, 200), (1, 403), (2, 401)] {
+        assert_eq!(world.try_login("acme", &format!("u{n}@auth0.example"), OLD).await.status, status, "{n}");
+    }
+    let whole =
+        "SELECT count(*) FROM users WHERE custom->>'plan' = 'gold' AND custom->>'former_id' LIKE 'auth0|%'";
+    assert_eq!(world.count(whole).await, 2);
+    world.end().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn people_of_okta_and_cognito_set_a_password_by_mail() {
     let mailing = Mailing::new().await;
     let world = &mailing.world;

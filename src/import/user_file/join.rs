@@ -1,0 +1,255 @@
+//! Joins the records of several files into one account for each user. The order of the files does not matter.
+
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::{fmt, io};
+
+use hellojohn_api::operations::import::LineProblem;
+use hellojohn_domain::accounts::email::Email;
+use hellojohn_domain::accounts::user::UserStatus;
+use hellojohn_domain::values::exported_values::{flag, names, status};
+use serde_json::{Map, Value, json};
+
+use super::cells::{is_blank, plain_text};
+use super::closed::{self, AWAITED_SECRET};
+use super::columns::Columns;
+use super::paths::unpacked;
+use super::records::{UserRecord, UserRecords};
+
+/// The fields by which a file of profiles is known, even if it has hashes or memberships too.
+const PROFILE: [&str; 5] = ["given_name", "family_name", "picture", "locale", "status"];
+
+/// The number of a file, and a line in it.
+type FileAndLine = (usize, u64);
+
+/// Where a joined user stands. Of several records, it is the profile.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct RecordPlace {
+    pub file: String,
+    pub line: u64,
+}
+
+/// What a file has. A user needs a record in a file of the highest kind, because a block would stand there.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum UserFileKind {
+    /// Only TOTP secrets or memberships.
+    Additions,
+    Hashes,
+    Profiles,
+}
+
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+enum JoinKey {
+    Id(String),
+    Email(String),
+    Alone(FileAndLine),
+}
+
+/// What one record says about a user.
+struct UserPart {
+    at: FileAndLine,
+    account: Map<String, Value>,
+}
+
+/// Keeps all records in memory. Read each file with columns that have `is_joined`.
+#[derive(Default)]
+pub struct UserJoin {
+    files: Vec<(String, UserFileKind)>,
+    parts: Vec<UserPart>,
+    results: Vec<(FileAndLine, Result<Value, LineProblem>)>,
+}
+
+/// Password hashes pass through here.
+impl fmt::Debug for UserJoin {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("UserJoin").finish_non_exhaustive()
+    }
+}
+
+impl UserJoin {
+    /// Reads a whole file, and returns its columns for the next one.
+    ///
+    /// # Errors
+    /// The file cannot be read to its end.
+    pub fn add(&mut self, name: String, mut records: UserRecords) -> io::Result<Columns> {
+        let (file, before) = (self.files.len(), self.parts.len());
+        while let Some(UserRecord { number, user, .. }) = records.next_record()? {
+            match user.and_then(fields_of) {
+                Ok(account) => self.parts.push(UserPart { at: (file, number), account }),
+                Err(problem) => self.results.push(((file, number), Err(problem))),
+            }
+        }
+        self.files.push((name, kind_of(&self.parts[before..])));
+        Ok(records.columns)
+    }
+
+    /// The users, numbered from 1, and the place of each.
+    pub fn finish(mut self, mut columns: Columns) -> (UserRecords, Vec<RecordPlace>) {
+        let highest = self.files.iter().map(|(_, kind)| *kind).max();
+        let mut lonely: BTreeMap<usize, Vec<u64>> = BTreeMap::new();
+        for mut parts in self.group().into_values() {
+            // Where values may differ, the first one counts. The text keeps that apart from the order of the files.
+            parts.sort_by_cached_key(|part| {
+                let is_verified = part.account.get("email_verified").and_then(flag);
+                (Reverse(self.files[part.at.0].1), is_verified, json!(part.account).to_string())
+            });
+            let Some(at @ (file, line)) = parts.first().map(|part| part.at) else { continue };
+            if Some(self.files[file].1) != highest {
+                let message = "belongs to no user of the file with the profiles, so it is unknown whether the user \
+                    is blocked; export all files at the same time";
+                self.results.push((at, Err(LineProblem::of_line("no_profile", message))));
+                continue;
+            }
+            if parts.iter().all(|part| part.at.0 == file) {
+                lonely.entry(file).or_default().push(line);
+            }
+            self.results.push((at, merge(parts)));
+        }
+        columns.lacks_blocks &= highest != Some(UserFileKind::Profiles);
+        for (file, lines) in lonely {
+            let (name, count, first) = (&self.files[file].0, lines.len(), lines.iter().min().unwrap_or(&0));
+            columns.notes.push(format!("users that only {name} has: {count}; the first is in line {first}"));
+        }
+        self.results.sort_by_key(|(at, _)| *at);
+        let (mut records, mut places) = (Vec::new(), Vec::new());
+        for (number, ((file, line), user)) in (1..).zip(self.results) {
+            records.push(UserRecord { number, end: 0, user });
+            places.push(RecordPlace { file: self.files[file].0.clone(), line });
+        }
+        (UserRecords::of_joined(records, columns), places)
+    }
+
+    /// By id. A record without one goes by its email address.
+    fn group(&mut self) -> BTreeMap<JoinKey, Vec<UserPart>> {
+        let mut owners: HashMap<String, BTreeSet<String>> = HashMap::new();
+        for (email, id) in self.parts.iter().filter_map(|part| part.email().zip(part.id())) {
+            owners.entry(email).or_default().insert(id);
+        }
+        let mut groups: BTreeMap<JoinKey, Vec<UserPart>> = BTreeMap::new();
+        for part in std::mem::take(&mut self.parts) {
+            let key = match (part.id(), part.email()) {
+                (Some(id), _) => JoinKey::Id(id),
+                (None, None) => JoinKey::Alone(part.at),
+                (None, Some(email)) => {
+                    let ids = owners.get(&email);
+                    if ids.is_some_and(|ids| ids.len() > 1) {
+                        let message = "has no id, and several users have its email address; add the id";
+                        self.results.push((part.at, Err(LineProblem::of_line("ambiguous_user", message))));
+                        continue;
+                    }
+                    ids.and_then(BTreeSet::first).cloned().map_or(JoinKey::Email(email), JoinKey::Id)
+                }
+            };
+            groups.entry(key).or_default().push(part);
+        }
+        groups
+    }
+}
+
+impl UserPart {
+    fn id(&self) -> Option<String> {
+        let own = self.account.get("id").map(|id| plain_text(id).to_ascii_lowercase());
+        own.or_else(|| self.account.get("custom")?.get("former_id").map(plain_text))
+    }
+
+    fn email(&self) -> Option<String> {
+        self.account.get("email").and_then(email_key)
+    }
+}
+
+fn email_key(email: &Value) -> Option<String> {
+    Email::parse(email.as_str()?).ok().map(|email| email.key().to_owned())
+}
+
+fn fields_of(user: Value) -> Result<Map<String, Value>, LineProblem> {
+    let Value::Object(mut account) = user else {
+        return Err(LineProblem::of_line("wrong_type", "must be an object"));
+    };
+    account.retain(|_, value| !is_blank(value));
+    if !account.contains_key("id")
+        && let Some(id) = account.remove("sub")
+    {
+        account.insert("id".to_owned(), id);
+    }
+    if let Some(custom) = account.get_mut("custom") {
+        *custom = unpacked(custom).into_owned();
+    }
+    Ok(account)
+}
+
+fn kind_of(parts: &[UserPart]) -> UserFileKind {
+    let has = |field: &str| {
+        parts.iter().any(|part| part.account.get(field).is_some_and(|value| *value != AWAITED_SECRET))
+    };
+    if PROFILE.into_iter().any(has) {
+        UserFileKind::Profiles
+    } else if has("password_hash") || has("passwordHash") {
+        UserFileKind::Hashes
+    } else if has("totp_secret") || has("organizations") {
+        UserFileKind::Additions
+    } else {
+        UserFileKind::Profiles
+    }
+}
+
+fn merge(parts: Vec<UserPart>) -> Result<Value, LineProblem> {
+    let mut account = Map::new();
+    for (field, value) in parts.into_iter().flat_map(|part| part.account) {
+        let merged = match account.remove(&field) {
+            Some(kept) => combine(&field, kept, value),
+            None => Some(value),
+        };
+        let Some(merged) = merged else {
+            let message =
+                "differs between the records of this user; export all files at the same time, or correct one";
+            return Err(LineProblem { field, ..LineProblem::of_line("files_differ", message) });
+        };
+        account.insert(field, merged);
+    }
+    if account.get("totp_secret") == Some(&AWAITED_SECRET) {
+        return Err(closed::missing_secret());
+    }
+    Ok(account.into())
+}
+
+/// `None` if the two values contradict each other.
+fn combine(field: &str, kept: Value, other: Value) -> Option<Value> {
+    let is_active = |word: &Value| word.as_str().and_then(status) == Some(UserStatus::Active);
+    match field {
+        _ if plain_text(&kept) == plain_text(&other) => Some(kept),
+        "id" | "email_verified" | "created_at" => Some(kept),
+        "email" => email_key(&kept).filter(|key| Some(key) == email_key(&other).as_ref()).map(|_| kept),
+        "status" if is_active(&other) => Some(kept),
+        "status" if is_active(&kept) => Some(other),
+        "totp_secret" if other == AWAITED_SECRET => Some(kept),
+        "totp_secret" if kept == AWAITED_SECRET => Some(other),
+        "organizations" => combine_memberships([&kept, &other]),
+        "custom" => {
+            let (Value::Object(mut kept), Value::Object(other)) = (kept, other) else { return None };
+            for (name, value) in other {
+                let text = plain_text(&value);
+                if plain_text(kept.entry(name).or_insert(value)) != text {
+                    return None;
+                }
+            }
+            Some(kept.into())
+        }
+        _ => None,
+    }
+}
+
+fn combine_memberships(lists: [&Value; 2]) -> Option<Value> {
+    let mut memberships: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
+    for list in lists {
+        let items = unpacked(list).as_array().cloned();
+        for item in items.or_else(|| Some(names(list)?.into_iter().map(Value::String).collect()))? {
+            let organization = item.get("organization").unwrap_or(&item).as_str()?;
+            let roles = item.get("roles").map_or(Some(Vec::new()), names)?;
+            memberships.entry(organization.to_owned()).or_default().extend(roles);
+        }
+    }
+    let items = memberships.into_iter().map(|(slug, roles)| {
+        if roles.is_empty() { Value::String(slug) } else { json!({"organization": slug, "roles": roles}) }
+    });
+    Some(items.collect())
+}

@@ -1,0 +1,228 @@
+//! Files in the forms of other systems, alone and joined.
+
+use std::io::Cursor;
+
+use hellojohn_control::Timestamp;
+use proptest::prelude::*;
+use serde_json::{Value, json};
+
+use super::{ColumnChoice, Columns, UserJoin, UserRecords};
+
+const ANN: &str = "ann@example.com";
+
+fn open(file: &str, columns: Columns) -> Result<UserRecords, String> {
+    UserRecords::open(Box::new(Cursor::new(file.to_owned())), columns).map_err(|error| error.to_string())
+}
+
+fn columns(maps: &[&str]) -> Columns {
+    let choices = maps.iter().map(|choice| ColumnChoice::parse(choice).unwrap()).collect();
+    Columns::new(choices, None, Timestamp::default())
+}
+
+/// Each account, or the field and the code of its problem; and the warnings.
+fn drain(mut records: UserRecords) -> (Vec<Value>, Vec<String>) {
+    let mut users = Vec::new();
+    while let Some(record) = records.next_record().unwrap() {
+        users.push(record.user.unwrap_or_else(|problem| json!([problem.field, problem.code])));
+    }
+    (users, records.columns.warnings())
+}
+
+fn read(file: &str, maps: &[&str]) -> (Vec<Value>, Vec<String>) {
+    drain(open(file, columns(maps)).unwrap())
+}
+
+fn join(files: &[&str], maps: &[&str]) -> (Vec<Value>, Vec<String>) {
+    let (mut join, mut columns) = (UserJoin::default(), columns(maps));
+    columns.is_joined = true;
+    for (number, file) in files.iter().enumerate() {
+        columns = join.add(format!("file{number}"), open(file, columns).unwrap()).unwrap();
+    }
+    drain(join.finish(columns).0)
+}
+
+fn auth0_hash(id: &str, email: &str) -> String {
+    let line = json!({"_id": {"$oid": id}, "email": email, "email_verified": false, "passwordHash": "h", "connection": "db"});
+    format!("{line}\n")
+}
+
+#[test]
+fn a_hash_of_auth0_has_the_id_that_applications_know() {
+    let (users, warnings) = read(&auth0_hash("5d", ANN), &[]);
+    assert_eq!(users[0]["custom"], json!({"former_id": "auth0|5d"}));
+    assert!(warnings[0].contains("blocked"), "{warnings:?}");
+    assert_eq!(read(&auth0_hash("5d", ANN), &["id=_id"]).0[0]["custom"]["former_id"], "5d");
+    let line = json!({"_id": {"$oid": "5d"}, "alt_id": "own-17", "connection": "db",
+        "identifiers": [{"type": "email", "value": ANN, "verified": true}]});
+    assert_eq!(
+        read(&line.to_string(), &[]).0,
+        [json!({"email": ANN, "email_verified": true, "custom": {"former_id": "auth0|own-17"}})]
+    );
+    let of_mongodb = json!({"_id": {"$oid": "5d"}, "email": ANN});
+    assert_eq!(read(&of_mongodb.to_string(), &[]).0[0]["custom"]["former_id"], "5d");
+}
+
+#[test]
+fn profiles_and_hashes_join_and_a_hash_alone_opens_nothing() {
+    let profiles = "user_id,email,email_verified,given_name,blocked\n'auth0|1,ann@example.com,true,Ann,true\n\
+        github|2,bob@example.com,,Bob,\nauth0|4,new@example.com,,Dan,\n";
+    let hashes = auth0_hash("1", "Ann@example.com") + &auth0_hash("3", "eve@example.com");
+    let (users, warnings) = join(&[profiles, &(hashes + &auth0_hash("4", "old@example.com"))], &[]);
+    assert_eq!(
+        users,
+        [
+            json!({"email": ANN, "email_verified": "true", "given_name": "Ann", "status": "disabled",
+                "password_hash": "h", "custom": {"former_id": "auth0|1"}}),
+            json!({"email": "bob@example.com", "given_name": "Bob", "custom": {"former_id": "github|2"}}),
+            json!(["email", "files_differ"]),
+            json!(["", "no_profile"]),
+        ]
+    );
+    assert_eq!(warnings, ["users that only file0 has: 1; the first is in line 3"]);
+    assert_eq!(join(&["", &auth0_hash("1", ANN)], &[]).0, [json!(["", "no_profile"])]);
+}
+
+#[test]
+fn a_second_factor_can_come_from_another_file() {
+    let profiles = "id,email,mfa_enabled\n1,ann@example.com,true\n2,bob@example.com,true\n";
+    let (users, _) = join(&[profiles, "user_id,otp_secret\n1,GEZDGNBVGY3TQOJQ\n"], &[]);
+    assert_eq!(users[0]["totp_secret"], "GEZDGNBVGY3TQOJQ");
+    assert_eq!(users[1], json!(["totp_secret", "invalid"]));
+}
+
+#[test]
+fn memberships_join_by_the_email_address_of_one_user() {
+    let users = "id,email,first_name\n1,ann@example.com,Ann\n2,two@example.com,A\n3,two@example.com,B\n";
+    let members = "email,org_id,org_name,role_slugs\nann@example.com,org_01A,Acme,\"owner,billing\"\n\
+        ann@example.com,org_01B,Acme,\ntwo@example.com,org_01A,Acme,\neve@example.com,org_01A,Acme,\n";
+    let (joined, _) = join(&[users, members], &[]);
+    assert_eq!(
+        joined[0]["organizations"],
+        json!([{"organization": "org-01a", "roles": ["billing", "owner"]}, "org-01b"])
+    );
+    assert_eq!(joined[3..], [json!(["", "ambiguous_user"]), json!(["", "no_profile"])]);
+    assert_eq!(read(members, &[]).0[0], json!({"email": ANN}));
+    assert_eq!(read("email,Organizations\nann@example.com,a;b", &[]).0[0]["organizations"], "a;b");
+}
+
+#[test]
+fn a_map_reads_nested_fields_and_one_without_a_match_is_reported() {
+    let data = json!({"plan": "gold", "roles": ["editor"]});
+    let json = json!({"email": ANN, "app_metadata": data}).to_string();
+    let csv = format!("email,app_metadata\n{ANN},\"{}\"", data.to_string().replace('"', "\"\""));
+    let maps = ["custom.plan=app_metadata.plan", "roles=app_metadata.roles", "locale=app_metadata.lang"];
+    for file in [&json, &csv] {
+        let (users, warnings) = read(file, &maps);
+        assert_eq!(users, [json!({"email": ANN, "roles": ["editor"], "custom": {"plan": "gold"}})]);
+        assert_eq!(warnings, ["--map locale=app_metadata.lang matches no record; check the name"]);
+    }
+    assert!(open(&csv, columns(&["locale=other.lang"])).unwrap_err().contains("has no column"));
+    assert!(ColumnChoice::parse("custom.old=login.password_hash").is_err());
+}
+
+#[test]
+fn an_email_address_is_verified_where_the_export_says_so() {
+    let clerk = "primary_email_address,verified_email_addresses,password_digest,password_hasher\n";
+    for (header, row, is_verified) in [
+        (clerk, "ann@example.com,b@example.com|Ann@example.com,,", true),
+        (clerk, "ann@example.com,ann@example.com,", true),
+        (clerk, "ann@example.com,b@example.com,,", false),
+        ("email,confirmed_at\n", "ann@example.com,2019-05-01 09:00:00 UTC", true),
+        ("email,email_confirmed_at,confirmed_at\n", "ann@example.com,,2019-05-01 09:00:00", false),
+        ("email,raw_user_meta_data\n", r#"ann@example.com,"{""email_verified"":true}""#, false),
+    ] {
+        let (file, unverified) = (format!("{header}{row}"), json!({"email": ANN}));
+        let expected =
+            if is_verified { json!({"email": ANN, "email_verified": true}) } else { unverified.clone() };
+        assert_eq!(read(&file, &[]).0, [expected], "{row}");
+        assert_eq!(read(&file, &["email_verified="]).0, [unverified], "{row}");
+    }
+    assert_eq!(read("email,name,blocked\nann@example.com,Ann", &[]).0, [json!(["", "malformed_csv"])]);
+}
+
+#[test]
+fn the_names_of_supabase_come_from_its_metadata() {
+    for (data, given, family) in [
+        (json!({"first_name": "Ann", "last_name": "Lee", "name": "A"}), json!("Ann"), json!("Lee")),
+        (json!(r#"{"full_name":"Ann Lee","first_name":7}"#), json!("Ann Lee"), Value::Null),
+    ] {
+        let file = json!({"email": ANN, "raw_user_meta_data": data}).to_string();
+        let (users, _) = read(&file, &[]);
+        assert_eq!((&users[0]["given_name"], &users[0]["family_name"]), (&given, &family));
+        assert_eq!(read(&file, &["given_name="]).0, [json!({"email": ANN})]);
+    }
+}
+
+#[test]
+fn the_csv_of_firebase_needs_no_header() {
+    let row = |name: &str| {
+        format!("f1,{ANN},true,,,{name}{}1556701200000,,,true,{{\"a\":1,\"b\":2}},\r\n", ",".repeat(18))
+    };
+    let file = format!("\u{feff}{}{}", row("\"Lee, Ann\""), row("Lee, Ann"));
+    let ann = json!({"email": ANN, "email_verified": "true", "given_name": "Lee, Ann", "status": "disabled",
+        "created_at": "1556701200000", "custom": {"former_id": "f1"}});
+    assert_eq!(read(&file, &[]).0, [ann, json!(["", "malformed_csv"])]);
+    assert_eq!(open(&file, columns(&[])).unwrap().next_record().unwrap().unwrap().number, 1);
+}
+
+#[test]
+fn cognito_okta_and_entra_need_no_conversion() {
+    let id = "0198c0de-0000-7000-8000-000000000001";
+    let ann = json!({"Username": "ann", "Enabled": false, "UserCreateDate": 1_556_701_200,
+        "Attributes": [{"Name": "sub", "Value": id}, {"Name": "email", "Value": ANN}]});
+    let with_mfa = json!({"Username": "bob", "MFAOptions": [{"DeliveryMedium": "SMS"}]});
+    let list = json!({"Users": [ann, with_mfa], "x": "next page"});
+    for file in [list.to_string(), format!("{list:#}")] {
+        let ann = json!({"id": id, "email": ANN, "username": "ann", "status": "disabled", "created_at": 1_556_701_200});
+        assert_eq!(read(&file, &[]).0, [ann, json!(["totp_secret", "invalid"])]);
+    }
+    for label in ["Password reset", "Pending user action"] {
+        assert_eq!(read(&format!("email,User Status\n{ANN},{label}"), &[]).0, [json!({"email": ANN})]);
+    }
+    let entra = format!("userPrincipalName,objectId\n{ANN},{id}");
+    assert_eq!(read(&entra, &[]).0, [json!({"id": id, "username": ANN})]);
+}
+
+#[test]
+fn a_file_of_another_format_is_named() {
+    for (file, format) in [
+        ("---\nusers:\n  ann:\n    email: ann@example.com\n    groups:\n      - a\n", "YAML"),
+        ("# people\nversion: 1\n\ndn: uid=ann,dc=example\nmail: ann@example.com\n", "LDIF"),
+        ("ann:$apr1$salt$secret\nbob:{SHA}secret=\n", "htpasswd"),
+        ("<?xml version=\"1.0\"?>\n<users/>", "XML"),
+        ("INSERT INTO users (id, email, name) VALUES\n(1, 'secret', 'Ann');", "SQL"),
+        ("--\nSET row_security = off;\nCOPY users (id) FROM stdin;\n", "SQL"),
+        ("-----BEGIN PGP MESSAGE-----\n\nsecret\n", "PGP"),
+    ] {
+        let error = open(file, columns(&[])).unwrap_err();
+        assert!(error.contains(format) && !error.contains("secret"), "{error}");
+    }
+    assert_eq!(read("Report: users\nemail\nann@example.com", &[]).0, [json!({"email": ANN})]);
+}
+
+proptest! {
+    #[test]
+    fn the_order_of_files_changes_no_user_and_loses_no_block(
+        files in prop::collection::vec(prop::collection::vec((0..3_u8, "(true|false|)", "(true|false|)", "[ab]?"), 0..4), 2..4),
+    ) {
+        let texts: Vec<String> = files.iter().map(|rows| {
+            let rows = rows.iter().map(|(id, blocked, verified, organization)| {
+                format!("{id},u{id}@example.com,Ann,{blocked},{verified},{organization}\n")
+            });
+            "id,email,name,blocked,email_verified,organizations\n".to_owned() + &rows.collect::<String>()
+        }).collect();
+        let mut texts: Vec<&str> = texts.iter().map(String::as_str).collect();
+        let mut forwards = join(&texts, &[]).0;
+        texts.reverse();
+        let mut backwards = join(&texts, &[]).0;
+        forwards.sort_by_key(Value::to_string);
+        backwards.sort_by_key(Value::to_string);
+        prop_assert_eq!(&forwards, &backwards);
+        for user in &forwards {
+            let is_blocked = files.iter().flatten().any(|(id, blocked, ..)| {
+                blocked == "true" && user["custom"]["former_id"] == format!("{id}")
+            });
+            prop_assert_eq!(user["status"] == "disabled", is_blocked);
+        }
+    }
+}
