@@ -295,6 +295,7 @@ const GUARDED_CALLS: &[(&[&str], &[&str])] = &[
         ],
         &["accounts/factors.rs"],
     ),
+    (&[".passkeys().import("], &["users/import/passkeys.rs"]),
     // No commit may skip its duties.
     (&["::with_commit_duties("], &["delivery/commit_duties.rs"]),
     // Only a login creates a grant. Everything else derives one.

@@ -56,6 +56,8 @@ pub const BULK_CHANGES_FORMAT: u16 = 8;
 
 /// The first format in which a tenant's DSN can trust its own CA alone. Older nodes refuse the parameter.
 pub const OWN_CA_FORMAT: u16 = 8;
+/// The first format in which passkeys are imported. Older nodes ignore their user handles and their restriction.
+pub const IMPORTED_PASSKEYS_FORMAT: u16 = 8;
 /// The first format in which a target of outbound SCIM has a profile, an OAuth client and mapped parts of names.
 pub const SCIM_PROFILES_FORMAT: u16 = 8;
 

@@ -19,6 +19,7 @@ use crate::page::{PageItem, PageOf};
 use crate::parameter::{CURSOR, LIMIT, TENANT_ID};
 use crate::request::RequiredJson;
 use crate::response::body;
+use crate::schema::MaybeTimeSchema;
 use crate::{Auth, FieldError};
 
 /// Most accounts of one request.
@@ -113,12 +114,15 @@ pub struct ImportedUserSchema {
     pub skip_default_groups: bool,
     /// `true`: the user must confirm the email address before opening an application.
     pub must_confirm_email: bool,
-    /// `true`: a stranger may have registered this email address. A password reset removes the TOTP secret.
+    /// `true`: a stranger may have registered this email address. A password reset removes the TOTP secret and the passkeys.
     pub self_registered: bool,
     /// Who created the account. Default: `unknown`.
     pub account_origin: UserOrigin,
     /// 10 to 64 bytes in Base32, for SHA-1, 6 digits and 30 seconds. Needs `sys:admin`.
     pub totp_secret: String,
+    /// Passkeys and security keys for the tenant's `passkeys.rpId`. Needs `sys:admin`.
+    #[schemars(length(max = 20))]
+    pub passkeys: Vec<ImportedPasskey>,
     /// Links to identity providers and to a directory. Needs `sys:admin`.
     #[schemars(length(max = 8))]
     pub links: Vec<ImportedLink>,
@@ -155,6 +159,38 @@ pub struct ImportedMembership {
     /// The user's roles in it. Default: the tenant's role for new members.
     #[serde(default)]
     pub roles: Vec<String>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+#[schemars(inline)]
+pub struct ImportedPasskey {
+    /// The credential ID, in Base64.
+    pub id: String,
+    /// A COSE key for ES256, EdDSA or RS256, in Base64.
+    #[serde(alias = "publicKey")]
+    pub public_key: String,
+    /// The domain for which it was registered.
+    #[serde(alias = "rpId")]
+    pub rp_id: String,
+    /// The user handle with which it was registered, in Base64. Default: the 16 bytes of the user's id.
+    #[serde(default, alias = "userHandle", skip_serializing_if = "Option::is_none")]
+    pub user_handle: Option<String>,
+    /// The signature counter.
+    #[serde(default, alias = "signCount")]
+    pub sign_count: u32,
+    /// How browsers reach its authenticator, such as `usb`.
+    #[serde(default)]
+    pub transports: Vec<String>,
+    /// What its owner calls it.
+    #[serde(default)]
+    pub name: String,
+    #[serde(default, alias = "createdAt", skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "MaybeTimeSchema")]
+    pub created_at: Option<Timestamp>,
+    /// `true`: it never logs in alone, even with a PIN.
+    #[serde(default, alias = "secondFactorOnly")]
+    pub second_factor_only: bool,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]

@@ -45,6 +45,8 @@ const ENCODED: &AsciiSet = &CONTROLS.add(b' ');
 #[command(after_long_help = "Examples:
   hellojohn import keycloak realm.json --keycloak-url https://sso.acme.example --dry-run
   hellojohn import keycloak realm.json --keycloak-url https://sso.acme.example --compatible
+  hellojohn import keycloak realm.json --keycloak-url https://sso.acme.example \\
+    --public-url https://sso.acme.example
   hellojohn import keycloak export/shop-*.json --keycloak-url https://sso.acme.example --keep-key")]
 pub struct ImportKeycloak {
     /// Files of one realm, from kc.sh export or written by hand
@@ -59,6 +61,10 @@ pub struct ImportKeycloak {
     /// Directory for the configuration files
     #[arg(long, value_name = "DIR", default_value = "hellojohn-config")]
     out: PathBuf,
+    /// URL of the tenant's login pages. Passkeys come along if they work at its host. Any URL but the installation's
+    /// becomes the tenant's own domain
+    #[arg(long, value_name = "URL", value_parser = parse_origin)]
+    public_url: Option<Url>,
     /// Go on signing with the realm's RS256 key
     #[arg(long)]
     keep_key: bool,
@@ -90,7 +96,15 @@ impl ImportKeycloak {
             return Err(CommandError::usage("the export lacks the private part of the active RS256 key")
                 .remedy("use a file from kc.sh export, or leave out --keep-key"));
         }
-        let mut converted = convert_realm(realm, &slug, issuer.as_str(), self.compatible);
+        let login_host = self.public_url.as_ref().and_then(Url::domain);
+        let mut converted = convert_realm(realm, &slug, issuer.as_str(), self.compatible, login_host);
+        if self.takes_keycloaks_origin(&issuer) {
+            converted.notes.add(
+                "--public-url",
+                "The proxy rule gives Keycloak's whole host to this tenant, so other realms are no longer served there.",
+                "To keep them, pass a host below Keycloak's.",
+            );
+        }
         for name in &unfilled {
             converted.notes.add(
                 name,
@@ -116,6 +130,20 @@ impl ImportKeycloak {
         } else {
             ExitKind::Ok
         })
+    }
+
+    fn takes_keycloaks_origin(&self, issuer: &Url) -> bool {
+        self.public_url.as_ref().is_some_and(|url| url.origin() == issuer.origin())
+    }
+
+    /// Makes `--public-url` the tenant's own domain, unless the installation's pages are at its host.
+    fn set_own_domain(&self, converted: &mut ConvertedRealm, authorization_endpoint: &str) {
+        let Some(url) = &self.public_url else { return };
+        if !Url::parse(authorization_endpoint).is_ok_and(|ours| ours.host_str() == url.host_str())
+            && let Some(settings) = converted.tenant.get_mut("settings")
+        {
+            settings["publicUrl"] = url.origin().ascii_serialization().into();
+        }
     }
 
     fn issuer(&self, realm: &Value, name: &str) -> Result<Url, CommandError> {
@@ -156,7 +184,10 @@ impl ImportKeycloak {
             )
             .remedy("name a new tenant with --tenant"));
         }
-        let installation = api.read(GetOpenidConfiguration::call()).await?.issuer;
+        let installation = api.read(GetOpenidConfiguration::call()).await?;
+        self.set_own_domain(converted, &installation.authorization_endpoint);
+        let passed_on =
+            self.public_url.as_ref().filter(|_| self.takes_keycloaks_origin(issuer)).unwrap_or(issuer);
         let directory = context.directory.join(&self.out);
         if directory.join(slug.as_str()).join("tenant.yaml").exists() {
             converted.notes.add(
@@ -180,7 +211,7 @@ impl ImportKeycloak {
         Ok(RealmImportOutcome {
             directory,
             users,
-            proxy: KeycloakProxyRules::new(issuer, &installation, slug),
+            proxy: KeycloakProxyRules::new(passed_on, &installation.issuer, slug),
         })
     }
 
@@ -228,6 +259,18 @@ impl ImportKeycloak {
     }
 }
 
+fn parse_origin(text: &str) -> Result<Url, &'static str> {
+    let is_origin = |url: &Url| {
+        ["https", "http"].contains(&url.scheme())
+            && url.domain().is_some()
+            && url.as_str().strip_suffix('/') == Some(url.origin().ascii_serialization().as_str())
+    };
+    Url::parse(text)
+        .ok()
+        .filter(is_origin)
+        .ok_or("write a URL with a DNS name and no path, such as https://sso.acme.example")
+}
+
 /// `My Shop` becomes `my-shop`.
 fn slug_of(name: &str) -> Option<Slug> {
     let name = name.to_lowercase();
@@ -271,6 +314,15 @@ async fn import_key(api: &ApiClient, slug: &Slug, key: &RealmKey) -> Result<(), 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_public_url_is_an_origin_with_a_name() {
+        assert_eq!(parse_origin("https://SSO.example:8443/").unwrap().domain(), Some("sso.example"));
+        for bad in ["sso.example", "https://sso.example/auth", "https://ann@sso.example", "https://192.0.2.1"]
+        {
+            assert!(parse_origin(bad).is_err(), "{bad}");
+        }
+    }
 
     #[test]
     fn a_realms_name_gives_a_slug_and_a_path() {

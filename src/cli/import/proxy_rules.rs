@@ -12,8 +12,9 @@ pub(super) struct KeycloakProxyRules {
 }
 
 impl KeycloakProxyRules {
-    /// `installation` is the URL that hellojohn's endpoints begin with.
-    pub(super) fn new(issuer: &Url, installation: &str, slug: &Slug) -> Self {
+    /// `passed_on` is the issuer, or Keycloak's whole origin. `installation` is the URL that hellojohn's endpoints begin with.
+    pub(super) fn new(passed_on: &Url, installation: &str, slug: &Slug) -> Self {
+        let path = passed_on.path().trim_end_matches('/');
         let path_start = installation.match_indices('/').nth(2).map_or(installation.len(), |(at, _)| at);
         let (origin, prefix) = installation.split_at(path_start);
         let fill = |template: &str| {
@@ -22,9 +23,9 @@ impl KeycloakProxyRules {
                 .filter(|line| !prefix.is_empty() || !line.contains("<prefix>"));
             lines
                 .collect::<String>()
-                .replace("<realm>", issuer.path())
-                .replace("<pattern>", &nginx_pattern(issuer.path()))
-                .replace("<host>", &issuer[Position::BeforeHost..Position::AfterPort])
+                .replace("<realm>", path)
+                .replace("<pattern>", &nginx_pattern(path))
+                .replace("<host>", &passed_on[Position::BeforeHost..Position::AfterPort])
                 .replace("<origin>", origin)
                 .replace("<prefix>", prefix)
                 .replace("<slug>", slug.as_str())
@@ -63,5 +64,7 @@ mod tests {
         }
         let rules = KeycloakProxyRules::new(&issuer, "https://www.example/id", &slug);
         assert!(rules.nginx.contains(" /id$1 break;") && rules.caddy.contains("rewrite * /id{uri}"));
+        let rules = KeycloakProxyRules::new(&issuer.join("/").unwrap(), "https://id.example", &slug);
+        assert!(rules.nginx.contains("location ~ ^(/|$) {") && rules.caddy.contains("path  /*\n"));
     }
 }

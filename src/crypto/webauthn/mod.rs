@@ -85,6 +85,17 @@ pub struct PasskeyUse {
     pub counter_went_back: bool,
 }
 
+impl PasskeyCredential {
+    /// A credential that another system has registered. `None` for an id or a key that a registration here would refuse.
+    pub fn imported(id: &str, public_key: &str, sign_count: u32, transports: &[String]) -> Option<Self> {
+        let id = any_base64::decode(id).filter(|id| (1..=MAX_ID).contains(&id.len()))?;
+        let public_key = any_base64::decode(public_key).filter(|key| key.len() <= MAX_KEY)?;
+        let is_usable = CoseKey::read(&public_key).is_some_and(|(_, rest)| rest.is_empty());
+        let transports = known_transports(|known| transports.iter().any(|listed| listed == known));
+        is_usable.then_some(Self { id, public_key, sign_count, transports })
+    }
+}
+
 impl PasskeyAnswer {
     /// Reads the JSON form of §5.1.
     pub fn parse(text: &str) -> Option<Self> {
@@ -117,12 +128,11 @@ impl PasskeyAnswer {
             .filter(|key| key.len() <= MAX_KEY)
             .ok_or("unsupported_key")?;
         let told = self.response["transports"].as_array().map(Vec::as_slice).unwrap_or_default();
-        let transports = TRANSPORTS.into_iter().filter(|known| told.iter().any(|told| told == known));
         Ok(PasskeyCredential {
             id: id.to_vec(),
             public_key: key.to_vec(),
             sign_count,
-            transports: transports.map(str::to_owned).collect(),
+            transports: known_transports(|known| told.iter().any(|told| told == known)),
         })
     }
 
@@ -166,6 +176,15 @@ impl PasskeyAnswer {
             _ => Ok(()),
         }
     }
+}
+
+/// Whether a page at `host` can use the passkeys of this RP ID (§5.1.3).
+pub fn is_passkey_domain_of(domain: &str, host: &str) -> bool {
+    domain == host || (domain.contains('.') && host.ends_with(&format!(".{domain}")))
+}
+
+fn known_transports(is_listed: impl Fn(&str) -> bool) -> Vec<String> {
+    TRANSPORTS.into_iter().filter(|known| is_listed(known)).map(str::to_owned).collect()
 }
 
 fn bytes_of(object: &Value, name: &str) -> Option<Vec<u8>> {

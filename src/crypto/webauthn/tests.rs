@@ -47,6 +47,20 @@ fn a_challenge_is_for_one_purpose() {
     }
 }
 
+#[test]
+fn an_imported_credential_has_one_usable_key() {
+    let key = [&b"\xa4\x01\x01\x03\x27\x20\x06\x21\x58\x20"[..], &[9; 32]].concat();
+    let transports = ["usb", "cable"].map(str::to_owned);
+    let import = |id: &[u8], key: &[u8]| {
+        PasskeyCredential::imported(&STANDARD.encode(id), &STANDARD.encode(key), 3, &transports)
+    };
+    assert_eq!(import(&[0xfb; 16], &key).unwrap().transports, ["usb"]);
+    assert_eq!(import(&[], &key), None);
+    assert_eq!(import(&[1; 1024], &key), None);
+    assert_eq!(import(&[1], &key[1..]), None);
+    assert_eq!(import(&[1], &[&key[..], &[0]].concat()), None);
+}
+
 proptest! {
     #![proptest_config(ProptestConfig { rng_seed: RngSeed::Fixed(1), ..ProptestConfig::default() })]
 

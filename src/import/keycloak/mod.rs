@@ -10,6 +10,7 @@ mod fields;
 mod flows;
 #[cfg(test)]
 mod mapper_tests;
+mod passkeys;
 mod placeholders;
 mod plain_passwords;
 mod roles;
@@ -100,6 +101,8 @@ struct RealmConversion<'a> {
     providers: BTreeMap<&'a str, RealmSource<'a>>,
     /// By the id of their component.
     directories: BTreeMap<&'a str, RealmSource<'a>>,
+    /// The types of WebAuthn credentials that come along.
+    passkey_types: Vec<&'static str>,
     /// The attributes whose values come along.
     attributes: BTreeMap<&'a str, ValueShape<'a>>,
     /// The attributes that are standard claims of the scope `profile`, each with its claim.
@@ -111,8 +114,15 @@ struct RealmConversion<'a> {
     result: ConvertedRealm,
 }
 
-/// With `compatible`, clients keep wildcards, their own schemes and short secrets as `exceptions`.
-pub fn convert_realm(mut export: Value, slug: &Slug, issuer: &str, compatible: bool) -> ConvertedRealm {
+/// With `compatible`, clients keep wildcards, their own schemes and short secrets as `exceptions`. Passkeys come along
+/// if they work at `login_host`.
+pub fn convert_realm(
+    mut export: Value,
+    slug: &Slug,
+    issuer: &str,
+    compatible: bool,
+    login_host: Option<&str>,
+) -> ConvertedRealm {
     completion::complete_realm(&mut export);
     let realm = &export;
     let user_profile = user_profile::read_user_profile(realm);
@@ -126,6 +136,7 @@ pub fn convert_realm(mut export: Value, slug: &Slug, issuer: &str, compatible: b
         roles: RealmRoles::read(realm, &mut result.notes),
         providers: BTreeMap::new(),
         directories: BTreeMap::new(),
+        passkey_types: Vec::new(),
         attributes: BTreeMap::new(),
         profile_attributes: BTreeMap::new(),
         source_attributes: BTreeSet::new(),
@@ -133,6 +144,7 @@ pub fn convert_realm(mut export: Value, slug: &Slug, issuer: &str, compatible: b
         result,
     };
     conversion.convert_settings();
+    conversion.convert_passkey_settings(login_host);
     conversion.convert_providers();
     conversion.convert_directories();
     conversion.convert_clients();

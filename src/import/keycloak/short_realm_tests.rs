@@ -14,8 +14,13 @@ const SECRET: &str = "q7Zr2LkV9xTb4NwHc8YdJ3mFs6GpA1eU";
 pub(super) fn convert(mut realm: Value, compatible: bool) -> ConvertedRealm {
     realm["realm"] = json!("shop");
     realm["enabled"] = json!(true);
-    let converted =
-        convert_realm(realm, &Slug::parse("shop").unwrap(), "https://sso.example/realms/shop", compatible);
+    let converted = convert_realm(
+        realm,
+        &Slug::parse("shop").unwrap(),
+        "https://sso.example/realms/shop",
+        compatible,
+        None,
+    );
     for (id, client) in &converted.clients {
         let mut fields = client.clone();
         fields.remove("client_secret");

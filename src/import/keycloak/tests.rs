@@ -14,7 +14,13 @@ fn converted(export: &str, changes: &Value) -> Value {
         let (parent, field) = pointer.rsplit_once('/').unwrap();
         realm.pointer_mut(parent).unwrap()[field] = value.clone();
     }
-    summary(&convert_realm(realm, &Slug::parse("shop").unwrap(), "https://sso.example/realms/shop", false))
+    summary(&convert_realm(
+        realm,
+        &Slug::parse("shop").unwrap(),
+        "https://sso.example/realms/shop",
+        false,
+        None,
+    ))
 }
 
 pub(super) fn summary(converted: &ConvertedRealm) -> Value {

@@ -8,8 +8,8 @@ use serde_json::{Value, json};
 use super::export::{find, is_demanded, list, positive, some_text, text, texts};
 use super::placeholders::is_real_secret;
 
-/// Every other kind of credential, also one of an extension, counts as a second factor.
-const FIRST_FACTORS: [&str; 4] = ["password", "password-history", "webauthn-passwordless", "kerberos"];
+/// Every other kind of credential, also one of an extension, is a passkey or counts as a second factor.
+const FIRST_FACTORS: [&str; 3] = ["password", "password-history", "kerberos"];
 
 pub(crate) enum KeycloakPassword {
     Missing,
@@ -39,19 +39,29 @@ pub(crate) struct KeycloakLogin {
 }
 
 impl KeycloakLogin {
-    /// Reads the user's fields `credentials`, `requiredActions` and `totp`.
-    pub(crate) fn read(credentials: &Value, required_actions: &Value, totp: &Value) -> Self {
+    /// Reads the user's fields `credentials`, `requiredActions` and `totp`. `kept_passkeys` of the credentials come along.
+    pub(crate) fn read(
+        credentials: &Value,
+        required_actions: &Value,
+        totp: &Value,
+        kept_passkeys: usize,
+    ) -> Self {
         let totp_secret =
             find(credentials, "type", "otp").or(find(credentials, "type", "totp")).and_then(base32);
-        let factors = list(credentials).filter(|one| !FIRST_FACTORS.contains(&text(&one["type"]))).count();
-        let loses_mfa = totp_secret.is_none() && (factors > 0 || is_demanded(totp));
+        let factors: Vec<&str> = list(credentials)
+            .map(|one| text(&one["type"]))
+            .filter(|kind| !FIRST_FACTORS.contains(kind))
+            .collect();
+        let had_mfa = is_demanded(totp) || factors.iter().any(|kind| *kind != "webauthn-passwordless");
+        // Each passkey that comes along is asked for after the password.
+        let kept = kept_passkeys + usize::from(totp_secret.is_some());
         let password = find(credentials, "type", "password");
         let mut login = Self {
             password: password.map_or(KeycloakPassword::Missing, read_password),
             must_change_password: password.is_some_and(|password| is_demanded(&password["temporary"])),
             totp_secret,
-            loses_mfa,
-            has_more_credentials: factors > 1 || find(credentials, "type", "webauthn-passwordless").is_some(),
+            loses_mfa: had_mfa && kept == 0,
+            has_more_credentials: factors.len() > kept,
             must_set_up_mfa: false,
             must_confirm_email: false,
             must_update_profile: false,

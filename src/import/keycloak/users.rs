@@ -166,6 +166,7 @@ impl RealmConversion<'_> {
 
     fn convert_login(&mut self, user: &mut RealmUser<'_>) {
         let exported = user.exported;
+        let passkeys = self.convert_passkeys(exported);
         let KeycloakLogin {
             password,
             must_change_password,
@@ -176,7 +177,12 @@ impl RealmConversion<'_> {
             must_confirm_email,
             must_update_profile,
             unknown_actions,
-        } = KeycloakLogin::read(&exported["credentials"], &exported["requiredActions"], &exported["totp"]);
+        } = KeycloakLogin::read(
+            &exported["credentials"],
+            &exported["requiredActions"],
+            &exported["totp"],
+            passkeys.len(),
+        );
         self.convert_password(user, password);
         if must_change_password && some_text(&exported["federationLink"]).is_some() {
             self.note(
@@ -194,7 +200,7 @@ impl RealmConversion<'_> {
             // Otherwise the password alone would be enough to set up a new factor.
             self.disable(
                 user,
-                "their second factor is not TOTP with SHA-1, 6 digits and 30 seconds",
+                "their second factor is neither TOTP with SHA-1, 6 digits and 30 seconds nor a passkey that comes along",
                 "Enable each user when they are ready to log in and set up a new factor.",
             );
         } else if has_more_credentials {
@@ -204,12 +210,14 @@ impl RealmConversion<'_> {
                 "These users add them again.",
             );
         }
-        // The mark lets a password reset remove the TOTP secret.
-        let may_mark = totp_secret.is_none() || is_on(&self.realm["resetPasswordAllowed"]);
+        // The mark lets a password reset remove the TOTP secret and the passkeys.
+        let may_mark =
+            (totp_secret.is_none() && passkeys.is_empty()) || is_on(&self.realm["resetPasswordAllowed"]);
         if may_mark && is_on(&self.realm["registrationAllowed"]) && !is_on(&user.exported["emailVerified"]) {
             user.line["self_registered"] = json!(true);
         }
         user.line["totp_secret"] = json!(totp_secret);
+        user.line["passkeys"] = json!(passkeys);
         if must_confirm_email {
             user.line["must_confirm_email"] = json!(true);
         }
@@ -253,7 +261,10 @@ impl RealmConversion<'_> {
                     "Add a directory with linkByEmail, and enable them.",
                 ),
             }
-        } else if links.is_empty() && find(&exported["credentials"], "type", "password").is_none() {
+        } else if links.is_empty()
+            && find(&exported["credentials"], "type", "password").is_none()
+            && list(&user.line["passkeys"]).all(|passkey| is_on(&passkey["second_factor_only"]))
+        {
             // A password reset would open an account that only a provider, or nothing, has opened so far.
             let had_provider = list(&exported["federatedIdentities"]).next().is_some();
             if had_provider || !is_on(&self.realm["resetPasswordAllowed"]) {

@@ -16,7 +16,7 @@ use super::expiries::resolve_expiries;
 use super::{closed, keycloak, paths, vendors};
 
 /// Our members, each with the names that it has elsewhere: in lower case, letters and digits only, the best first.
-const MEMBERS: [(&str, &[&str]); 24] = [
+const MEMBERS: [(&str, &[&str]); 25] = [
     ("email", &["email", "useremail", "emailaddress", "primaryemail", "mail", "primaryemailaddress"]),
     ("id", &["sub", "id", "localid", "userid"]),
     ("username", &["preferredusername", "username", "userlogin", "cognitousername", "samaccountname"]),
@@ -32,6 +32,7 @@ const MEMBERS: [(&str, &[&str]); 24] = [
     ("self_registered", &["selfregistered"]),
     ("account_origin", &["accountorigin"]),
     ("totp_secret", &["totpsecret", "otpsecret"]),
+    ("passkeys", &["passkeys"]),
     ("email_verified", &["emailverified", "emailconfirmed"]),
     (
         "password_hash",

@@ -55,6 +55,8 @@ pub(super) fn convert_login(
     }
     let [credentials, actions, totp] =
         ["credentials", "requiredactions", "totp"].map(|name| cells.take(&[name]).unwrap_or_default());
+    // Only the realm's settings tell for which domain a passkey is.
+    let kept_passkeys = 0;
     let KeycloakLogin {
         password,
         must_change_password,
@@ -65,7 +67,7 @@ pub(super) fn convert_login(
         must_confirm_email,
         must_update_profile,
         unknown_actions,
-    } = KeycloakLogin::read(&credentials, &actions, &totp);
+    } = KeycloakLogin::read(&credentials, &actions, &totp, kept_passkeys);
     let mut losses = Vec::new();
     if !is_left_out("totp_secret") {
         if let Some(secret) = totp_secret {

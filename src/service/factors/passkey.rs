@@ -3,6 +3,7 @@
 use hellojohn_crypto::secret::SecretString;
 use hellojohn_crypto::webauthn::PasskeyAnswer;
 use hellojohn_domain::accounts::user::UserId;
+use hellojohn_domain::audit::truncate_visible;
 use hellojohn_domain::factors::mfa::AMR_MFA;
 use hellojohn_domain::login::first_factor::AMR_PASSKEY;
 use hellojohn_store::UnitOfWork;
@@ -15,6 +16,13 @@ use crate::{Code, Error, Result};
 
 /// Most passkeys of an account.
 pub(crate) const MAX_PASSKEYS: usize = 20;
+
+/// Bytes of a name.
+const MAX_NAME: usize = 200;
+
+pub(crate) fn clean_passkey_name(name: &str) -> Option<String> {
+    Some(truncate_visible(name.trim(), MAX_NAME)).filter(|name| !name.is_empty())
+}
 
 pub(crate) struct PasskeyKind;
 
@@ -64,7 +72,14 @@ impl SecondFactor for PasskeyKind {
         if work.passkeys().of_user(user.id).await?.len() >= MAX_PASSKEYS {
             return Err(refused("too_many_passkeys"));
         }
-        let passkey = Passkey { credential, name, created_at: parts.clock.now(), last_used_at: None };
+        let passkey = Passkey {
+            credential,
+            name,
+            created_at: parts.clock.now(),
+            last_used_at: None,
+            user_handle: None,
+            second_factor_only: false,
+        };
         Ok(VerifiedPasskey { relying_party: party.id.to_owned(), passkey })
     }
 

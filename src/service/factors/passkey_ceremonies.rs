@@ -122,14 +122,17 @@ impl PasskeyCeremonies {
         work: &mut UnitOfWork,
         (tenant, user): (&Tenant, UserId),
         PasskeyProof { answer, browser }: &PasskeyProof,
-    ) -> Result<std::result::Result<PasskeyUse, AuditReason>> {
+    ) -> Result<std::result::Result<(Passkey, PasskeyUse), AuditReason>> {
         let known =
             work.passkeys().of_user(user).await?.into_iter().find(|known| known.credential.id == answer.id);
-        let is_theirs = answer.user_handle().is_none_or(|handle| handle == user.0.as_bytes());
-        let Some(known) = known.filter(|_| is_theirs) else { return Ok(Err("unknown_passkey")) };
+        let is_theirs = |known: &Passkey| {
+            let expected = known.user_handle.as_deref().unwrap_or(user.0.as_bytes().as_slice());
+            answer.user_handle().is_none_or(|handle| handle == expected)
+        };
+        let Some(known) = known.filter(is_theirs) else { return Ok(Err("unknown_passkey")) };
         let used = match answer.verify_use(self.relying_party(tenant)?, &known.credential) {
             Ok(used) => used,
-            refused => return Ok(refused),
+            Err(why) => return Ok(Err(why)),
         };
         if !self.use_challenge(work, ["get", tenant.slug.as_str(), browser.expose()], answer).await? {
             return Ok(Err("stale_challenge"));
@@ -144,7 +147,7 @@ impl PasskeyCeremonies {
             );
         }
         work.passkeys().note_use(&answer.id, used.sign_count, self.clock.now()).await?;
-        Ok(Ok(used))
+        Ok(Ok((known, used)))
     }
 }
 

@@ -51,14 +51,12 @@ impl LoginService {
         let owner = work.passkeys().owner(&proof.answer.id).await?.ok_or_else(|| wrong("unknown_passkey"))?;
         let user = work.users().find_for_update(owner).await?.ok_or_else(|| wrong("unknown_passkey"))?;
         event.actor = Some(owner);
-        if !self
-            .0
-            .passkeys
-            .use_passkey(&mut work, (tenant, owner), proof)
-            .await?
-            .map_err(wrong)?
-            .user_verified
-        {
+        let (passkey, used) =
+            self.0.passkeys.use_passkey(&mut work, (tenant, owner), proof).await?.map_err(wrong)?;
+        if passkey.second_factor_only {
+            return Err(wrong("second_factor_only"));
+        }
+        if !used.user_verified {
             return Err(wrong("user_not_verified"));
         }
         work.passkeys().note_opened(&proof.answer.id).await?;

@@ -1,7 +1,6 @@
 //! Add, name and remove one's own passkeys.
 
 use hellojohn_crypto::webauthn::PasskeyAnswer;
-use hellojohn_domain::audit::truncate_visible;
 use hellojohn_domain::login::first_factor::FirstFactor;
 use hellojohn_texts::device;
 use serde_json::Value;
@@ -11,12 +10,9 @@ use super::{OwnAccountService, Passkey, event};
 use crate::accounts::FactorChange;
 use crate::audit::{AccountAction, Requester};
 use crate::factors::SecondFactor;
-use crate::factors::passkey::{MAX_PASSKEYS, NewPasskey, PasskeyKind};
+use crate::factors::passkey::{MAX_PASSKEYS, NewPasskey, PasskeyKind, clean_passkey_name};
 use crate::tokens::authenticator::token_user_of;
 use crate::{Code, Principal, Result};
-
-/// Bytes of a name.
-const MAX_NAME: usize = 200;
 
 impl OwnAccountService {
     /// The account's passkeys, and `PublicKeyCredentialCreationOptionsJSON` (Web Authentication Level 3 §5.1.8) for another
@@ -61,7 +57,7 @@ impl OwnAccountService {
         name: Option<&str>,
     ) -> Result<NewRecoveryCodes> {
         let name = name
-            .and_then(clean)
+            .and_then(clean_passkey_name)
             .unwrap_or_else(|| device(requester.language, requester.user_agent.as_deref()));
         let FreshAccount { work, entry, token_user, user, .. } = &mut account;
         // Otherwise the passkey is only a second factor.
@@ -82,7 +78,7 @@ impl OwnAccountService {
     /// # Errors
     /// `invalid_token`, `storage_unavailable`.
     pub async fn rename_passkey(&self, principal: &Principal, id: &[u8], name: &str) -> Result<()> {
-        let Some(name) = clean(name) else { return Ok(()) };
+        let Some(name) = clean_passkey_name(name) else { return Ok(()) };
         let (token_user, mut work) = self.begin(principal).await?;
         work.passkeys().rename(token_user.user, id, &name).await?;
         Ok(work.commit().await?)
@@ -103,8 +99,4 @@ impl OwnAccountService {
         let event = event(requester, AccountAction::RemovePasskey, &token_user, principal);
         self.commit_factor_change(account, FactorChange::RemovePasskey(id), &event).await.map(drop)
     }
-}
-
-fn clean(name: &str) -> Option<String> {
-    Some(truncate_visible(name.trim(), MAX_NAME)).filter(|name| !name.is_empty())
 }

@@ -22,8 +22,13 @@ fuzz_target!(|input: (u16, u8, &[u8])| {
 fn check(mut realm: Value) {
     fill_placeholders(&mut realm, Some(&BTreeMap::new()));
     assert!(find_signing_key(&realm).is_none_or(|key| !key.kid.is_empty()));
-    let converted =
-        convert_realm(realm, &Slug::parse("shop").unwrap(), "https://sso.example/realms/shop", true);
+    let converted = convert_realm(
+        realm,
+        &Slug::parse("shop").unwrap(),
+        "https://sso.example/realms/shop",
+        true,
+        Some("sso.example"),
+    );
     let groups = converted.tenant["settings"]["groups"].as_object().unwrap();
     assert!(groups.keys().all(|name| !name.starts_with("sys:")));
     for path in converted.secrets.keys() {

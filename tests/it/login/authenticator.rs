@@ -37,10 +37,19 @@ impl SoftPasskey {
         Self { flags: PRESENT, ..self }
     }
 
+    pub(crate) fn cose_key(&self) -> Vec<u8> {
+        [&[0xa4, 1, 1, 3, 0x27, 0x20, 6, 0x21, 0x58, 32][..], self.key.verifying_key().as_bytes()].concat()
+    }
+
+    /// As a field `passkeys` of an import has it.
+    pub(crate) fn to_import(&self) -> Value {
+        let encode = |bytes: &[u8]| self.encoding.encode(bytes);
+        json!({"id": encode(&self.id), "public_key": encode(&self.cose_key()), "rp_id": "id.example"})
+    }
+
     /// The answer to a page that adds a passkey.
     pub(crate) fn create(&self, page: &VisitedPage) -> String {
-        let cose = [&[0xa4, 1, 1, 3, 0x27, 0x20, 6, 0x21, 0x58, 32][..], self.key.verifying_key().as_bytes()]
-            .concat();
+        let cose = self.cose_key();
         let data = [&self.data(HAS_CREDENTIAL, page)[..], &[0; 16], &[0, 16], &self.id, &cose].concat();
         let length = [u8::try_from(data.len()).unwrap()];
         let object = [&b"\xa3\x63fmt\x64none\x67attStmt\xa0\x68authData\x58"[..], &length, &data].concat();

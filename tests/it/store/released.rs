@@ -18,6 +18,7 @@ use url::Url;
 use crate::harness::postgres::TestDb;
 use crate::harness::redis::TestRedis;
 use crate::harness::stand_ins::smtp::SmtpSink;
+use crate::login::authenticator::SoftPasskey;
 use crate::oauth::backchannel::LogoutListener;
 use crate::oauth::{CALLBACK, basic};
 use crate::sessions::bulk_changes::{LIVE, impatient_control_plane, multiply_sessions};
@@ -153,6 +154,17 @@ async fn an_expiry_waits_for_the_upgrade_of_every_node() {
     let user = json!({"tenant_id": "acme", "email": "zoe@example.com", "expires_at": "2090-01-01T00:00:00Z"});
     let refused = world.ask("POST", "/v1/admin/users", &world.admin().await, user).await;
     assert_eq!(refused.refusal(), (409, "upgrade_pending".to_owned()), "{}", refused.text());
+    mailing.end().await;
+}
+
+#[tokio::test]
+async fn imported_passkeys_wait_for_the_upgrade_of_every_node() {
+    let (mailing, _) = left_behind().await;
+    let world = &mailing.world;
+    let user = json!({"email": "zoe@example.com", "passkeys": [SoftPasskey::new(1).to_import()]});
+    let body = json!({"tenant_id": "acme", "users": [user]});
+    let response = world.ask("POST", "/v1/admin/users/import", &world.admin().await, body).await.json();
+    assert_eq!(response["results"][0]["errors"][0]["code"], "upgrade_pending", "{response}");
     mailing.end().await;
 }
 

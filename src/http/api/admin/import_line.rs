@@ -78,6 +78,13 @@ pub(super) fn read(line: Value) -> SubmittedLine {
                     ("invalid", "must be tenant, organization or unknown"),
                 )
                 .unwrap_or_default(),
+            passkeys: members
+                .take(
+                    ("passkeys", "passkeys"),
+                    |passkeys| serde_json::from_value(passkeys.clone()).ok(),
+                    ("wrong_type", "must be a list of objects with id, public_key and rp_id; --map passkeys= leaves it out"),
+                )
+                .unwrap_or_default(),
             totp_secret: members.text("totp_secret", "totpSecret").map(SecretString::from),
             links: members
                 .take(

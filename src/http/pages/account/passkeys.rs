@@ -74,7 +74,7 @@ async fn values(account: &OwnAccountService, page: &AccountPage) -> Result<Value
     }
     let (passkeys, options) = account.list_passkeys(&page.principal()).await?;
     let (fresh, date) = (account.is_fresh(&page.principal()).await?, |at| day(page.request.language, at));
-    let shown = |Passkey { credential, name, created_at, last_used_at }| {
+    let shown = |Passkey { credential, name, created_at, last_used_at, .. }| {
         context! { id => URL_SAFE_NO_PAD.encode(credential.id), name, since => date(created_at), used => last_used_at.map(date) }
     };
     Ok(context! {

@@ -280,9 +280,10 @@ impl<'a> RealmConversion<'a> {
         let has_own = some_text(own).is_some();
         let named = if has_own { own } else { &self.realm["browserFlow"] };
         let mut flow = FlowDemands::of(self.realm, &self.roles, named, "browser");
+        let passkey = self.convert_passkey_login(&mut flow).then_some("passkey");
         let providers = self.providers.values().filter_map(|provider| provider.name.as_deref());
         document["providers"] =
-            flow.takes_password.then_some("password").into_iter().chain(providers).collect();
+            flow.takes_password.then_some("password").into_iter().chain(passkey).chain(providers).collect();
         // The password API follows the rules of the browser flow, so another flow for passwords would be lost.
         let has_password_flow = some_text(&client["authenticationFlowBindingOverrides"]["direct_grant"])
             .is_some()

@@ -8,6 +8,7 @@ use hellojohn_connectors::providers::directory::{filter, parse_server, trusted_r
 use hellojohn_control::documents::{Patch, SettingsPatch, Tenant};
 use hellojohn_control::{Slug, Timestamp};
 use hellojohn_crypto::secret::SecretString;
+use hellojohn_crypto::webauthn::is_passkey_domain_of;
 use hellojohn_domain::login::first_factor::FirstFactor;
 use hellojohn_domain::roles::role::Role;
 use url::{Host, Url};
@@ -16,11 +17,6 @@ use crate::user_store::UserStores;
 use crate::{Error, Result};
 
 const LINK_LIFE: Duration = Duration::from_secs(7 * 24 * 60 * 60);
-
-/// Whether browsers use passkeys of `domain` at `host`.
-pub(super) fn is_passkey_domain_of(domain: &str, host: &str) -> bool {
-    domain == host || (domain.contains('.') && host.ends_with(&format!(".{domain}")))
-}
 
 /// Writes the host of the public URL into passkeys that have no domain, so that a later change of that URL cannot change it.
 fn complete_passkeys(input: &mut TenantInput, current: Option<&Tenant>, public_url: &Url) -> Result<()> {

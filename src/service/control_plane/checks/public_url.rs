@@ -4,9 +4,9 @@ use hellojohn_api::operations::tenants::TenantInput;
 use hellojohn_config::value::url::BaseUrl;
 use hellojohn_control::documents::{DiscoveryEndpoints, IssuerMode, PasskeySettingsPatch, Patch};
 use hellojohn_control::{Slug, View};
+use hellojohn_crypto::webauthn::is_passkey_domain_of;
 use url::Url;
 
-use super::login_settings::is_passkey_domain_of;
 use crate::control_plane::ControlPlaneService;
 use crate::{Error, Result};
 

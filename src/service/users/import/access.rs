@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use hellojohn_api::operations::import::{ImportedLink, ImportedMembership};
+use hellojohn_api::operations::import::{ImportedLink, ImportedMembership, ImportedPasskey};
 use hellojohn_control::Timestamp;
 use hellojohn_control::documents::Tenant;
 use hellojohn_control::format::{ACCESS_FORMAT, CLAIMS_FORMAT};
@@ -18,6 +18,7 @@ use hellojohn_store::pg::users::import::ImportDigest;
 use serde_json::json;
 use sha2::{Digest as _, Sha256};
 
+use super::passkeys;
 use crate::accounts::expiry::all_nodes_know_expiry;
 use crate::accounts::fields::FieldErrors;
 use crate::audit::Administrator;
@@ -25,7 +26,8 @@ use crate::roles::{MAX_ROLES, check_known_to_all};
 use crate::users::UserService;
 use crate::{Error, Result};
 
-const UPGRADE_PENDING: &str = "older nodes cannot read this value; import it when the upgrade is complete";
+pub(super) const UPGRADE_PENDING: &str =
+    "older nodes cannot read this value; import it when the upgrade is complete";
 
 /// The fields of a line that decide where its user gets in.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -47,6 +49,7 @@ pub struct ImportedAccess {
     /// Whether a stranger may have made the account, so that the import is no evidence of its owner.
     pub self_registered: bool,
     pub origin: UserOrigin,
+    pub passkeys: Vec<ImportedPasskey>,
     /// In Base32.
     pub totp_secret: Option<SecretString>,
     pub links: BTreeSet<ImportedLink>,
@@ -67,6 +70,7 @@ impl ImportedAccess {
             must_confirm_email,
             must_change_password,
             self_registered,
+            passkeys,
             totp_secret,
             links,
             roles_expire_at,
@@ -85,6 +89,11 @@ impl ImportedAccess {
             secret
         ]);
         let all = if links.is_empty() { all } else { json!([all, links]) };
+        let all = if passkeys.is_empty() {
+            all
+        } else {
+            json!([all, "passkeys", passkeys::lasting_parts(passkeys)])
+        };
         let all = if *must_change_password { json!([all, "must_change_password"]) } else { all };
         let all = if organizations.is_empty() { all } else { json!([all, "organizations", organizations]) };
         let all = if self.has_expiry() { json!([all, expires_at, roles_expire_at]) } else { all };
@@ -145,6 +154,7 @@ impl UserService {
             let why = format!("{role} is neither in roles nor in groups; add it there, or remove it here");
             findings.add("roles_expire_at", "unknown_role", why);
         }
+        passkeys::check(by, tenant, self.0.plane.view().format(), &access.passkeys, findings);
         match access.totp_secret.as_ref().map(TotpSecret::from_base32) {
             // No other route lets a tenant's administrator know a user's second factor.
             Some(_) if by.rights.check_installation().is_err() => {
@@ -180,6 +190,7 @@ impl UserService {
         let now = self.0.clock.now();
         work.imports().grant(&grants, now).await?;
         work.imports().add_totp(&factors, &self.0.sealing.secretbox_ids(), now).await?;
+        Box::pin(passkeys::store(work, new, now)).await?;
         let registered: Vec<_> =
             new.iter().filter(|(_, access)| access.self_registered).map(|(user, _)| user.0).collect();
         Ok(work.imports().note_self_registered(&registered).await?)

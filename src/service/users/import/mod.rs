@@ -10,6 +10,7 @@ mod former_ids;
 mod links;
 mod memberships;
 mod names;
+mod passkeys;
 mod password_hook;
 mod update;
 
@@ -177,6 +178,7 @@ impl UserService {
         let mut work = self.0.stores.begin(&entry.tenant).await?;
         Box::pin(former_ids::derive_ids(&mut work, event.by, &entry, &mut lines)).await?;
         Box::pin(memberships::resolve(&mut work, event.by, &entry.tenant, &mut lines)).await?;
+        Box::pin(passkeys::refuse_taken(&mut work, &mut lines)).await?;
         let accepted = || lines.iter().flatten();
         let mut arrivals: Vec<&ImportedAccount> = accepted().map(|line| &line.arrival).collect();
         names::retain_free(&mut work, &mut arrivals).await?;

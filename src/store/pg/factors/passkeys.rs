@@ -5,6 +5,7 @@ use hellojohn_crypto::webauthn::PasskeyCredential;
 use hellojohn_domain::accounts::user::{User, UserId};
 use sqlx::postgres::PgRow;
 use sqlx::{FromRow, Row as _, query, query_as, query_scalar};
+use uuid::Uuid;
 
 use super::unproven::no_unproven_factor;
 use crate::error::StoreError;
@@ -24,10 +25,56 @@ pub struct Passkey {
     pub name: String,
     pub created_at: Timestamp,
     pub last_used_at: Option<Timestamp>,
+    /// The account's id at the system that registered an imported passkey.
+    pub user_handle: Option<Vec<u8>>,
+    /// Whether it never logs in alone, even with a PIN.
+    pub second_factor_only: bool,
 }
 
-const OF_USER: &str = "SELECT id, public_key, sign_count, transports, name, created_at, last_used_at FROM passkeys \
-    WHERE tenant = $1 AND user_id = $2 ORDER BY created_at, id";
+/// A passkey of an import or an export.
+#[derive(Debug, Clone)]
+pub struct MovedPasskey {
+    pub user: UserId,
+    pub rp_id: String,
+    /// False if a stranger may have added it.
+    pub address_verified: bool,
+    pub passkey: Passkey,
+}
+
+/// The account that has a credential.
+#[derive(Debug, Clone)]
+pub struct PasskeyOwner {
+    pub credential_id: Vec<u8>,
+    pub user: UserId,
+    pub email_key: String,
+}
+
+macro_rules! passkey_columns {
+    () => {
+        "id, public_key, sign_count, transports, name, created_at, last_used_at, user_handle, second_factor_only"
+    };
+}
+
+const OF_USER: &str = concat!(
+    "SELECT ",
+    passkey_columns!(),
+    " FROM passkeys WHERE tenant = $1 AND user_id = $2 ORDER BY created_at, id"
+);
+const OF_USERS: &str = concat!(
+    "SELECT user_id, rp_id, address_verified, ",
+    passkey_columns!(),
+    " FROM passkeys WHERE tenant = $1 AND user_id = ANY($2::uuid[]) ORDER BY created_at, id"
+);
+const OWNERS: &str = "SELECT p.id, u.id, u.email_key FROM passkeys p \
+    JOIN users u ON u.tenant = $1 AND u.id = p.user_id WHERE p.tenant = $1 AND p.id = ANY($2::bytea[])";
+// Sorted, so that concurrent imports of the same credentials cannot deadlock.
+const IMPORT: &str = "INSERT INTO passkeys (tenant, user_id, rp_id, address_verified, id, public_key, sign_count, \
+    transports, name, created_at, user_handle, second_factor_only) \
+    SELECT $1, user_id, rp_id, address_verified, id, public_key, sign_count, string_to_array(transports, ','), name, \
+    created_at, user_handle, second_factor_only \
+    FROM unnest($2::uuid[], $3::text[], $4::boolean[], $5::bytea[], $6::bytea[], $7::bigint[], $8::text[], $9::text[], \
+    $10::timestamptz[], $11::bytea[], $12::boolean[]) AS q (user_id, rp_id, address_verified, id, public_key, \
+    sign_count, transports, name, created_at, user_handle, second_factor_only) ORDER BY id ON CONFLICT DO NOTHING";
 const OWNER: &str = "SELECT user_id FROM passkeys WHERE tenant = $1 AND id = $2";
 const INSERT: &str = concat!(
     "INSERT INTO passkeys \
@@ -61,6 +108,19 @@ impl FromRow<'_, PgRow> for Passkey {
             name: row.try_get("name")?,
             created_at: moment(row, "created_at")?,
             last_used_at: optional_moment(row, "last_used_at")?,
+            user_handle: row.try_get("user_handle")?,
+            second_factor_only: row.try_get("second_factor_only")?,
+        })
+    }
+}
+
+impl FromRow<'_, PgRow> for MovedPasskey {
+    fn from_row(row: &PgRow) -> sqlx::Result<Self> {
+        Ok(Self {
+            user: UserId(row.try_get("user_id")?),
+            rp_id: row.try_get("rp_id")?,
+            address_verified: row.try_get("address_verified")?,
+            passkey: Passkey::from_row(row)?,
         })
     }
 }
@@ -76,7 +136,43 @@ impl Passkeys<'_> {
         Ok(statement!(self.0, "passkeys.owner", query_scalar(OWNER), [id], fetch_optional)?.map(UserId))
     }
 
-    /// Adds a passkey. False if an account has its id already.
+    /// The passkeys of these accounts, oldest first.
+    pub async fn of_users(&mut self, users: &[Uuid]) -> Result<Vec<MovedPasskey>, StoreError> {
+        statement!(self.0, "passkeys.of_users", query_as(OF_USERS), [users], fetch_all)
+    }
+
+    /// The accounts that have one of these credentials.
+    pub async fn owners(&mut self, ids: &[Vec<u8>]) -> Result<Vec<PasskeyOwner>, StoreError> {
+        let rows: Vec<(Vec<u8>, Uuid, String)> =
+            statement!(self.0, "passkeys.owners", query_as(OWNERS), [ids], fetch_all)?;
+        let owner =
+            |(credential_id, user, email_key)| PasskeyOwner { credential_id, user: UserId(user), email_key };
+        Ok(rows.into_iter().map(owner).collect())
+    }
+
+    /// Gives passkeys to accounts that this unit of work has added. False if an account has one of their ids already.
+    pub async fn import(&mut self, moved: &[MovedPasskey]) -> Result<bool, StoreError> {
+        let passkeys = || moved.iter().map(|moved| &moved.passkey);
+        let credentials = || passkeys().map(|passkey| &passkey.credential);
+        let (connection, tenant, call) = self.0.call("passkeys.import")?;
+        let insert = query(IMPORT)
+            .bind(tenant.as_str())
+            .bind(moved.iter().map(|moved| moved.user.0).collect::<Vec<_>>())
+            .bind(moved.iter().map(|moved| moved.rp_id.as_str()).collect::<Vec<_>>())
+            .bind(moved.iter().map(|moved| moved.address_verified).collect::<Vec<_>>())
+            .bind(credentials().map(|credential| credential.id.as_slice()).collect::<Vec<_>>())
+            .bind(credentials().map(|credential| credential.public_key.as_slice()).collect::<Vec<_>>())
+            .bind(credentials().map(|credential| i64::from(credential.sign_count)).collect::<Vec<_>>())
+            .bind(credentials().map(|credential| credential.transports.join(",")).collect::<Vec<_>>())
+            .bind(passkeys().map(|passkey| passkey.name.as_str()).collect::<Vec<_>>())
+            .bind(passkeys().map(|passkey| to_db(passkey.created_at)).collect::<Vec<_>>())
+            .bind(passkeys().map(|passkey| passkey.user_handle.as_deref()).collect::<Vec<_>>())
+            .bind(passkeys().map(|passkey| passkey.second_factor_only).collect::<Vec<_>>());
+        let added = call.run(insert.execute(connection)).await?.rows_affected();
+        Ok(usize::try_from(added) == Ok(moved.len()))
+    }
+
+    /// Adds a passkey that was registered here. False if an account has its id already.
     pub async fn insert(&mut self, user: &User, rp_id: &str, new: &Passkey) -> Result<bool, StoreError> {
         let PasskeyCredential { id, public_key, sign_count, transports } = &new.credential;
         let (count, at) = (i64::from(*sign_count), to_db(new.created_at));

@@ -90,7 +90,8 @@ const TABLES: &[(&str, &str, &str)] = &[
     ("totp_factors", "created_at, address_verified, wrong_proofs, held_until", OF_USER),
     (
         "passkeys",
-        "created_at, name, rp_id, transports, sign_count, address_verified, opened_alone, last_used_at",
+        "created_at, name, rp_id, transports, sign_count, address_verified, opened_alone, last_used_at, \
+         second_factor_only",
         OF_USER,
     ),
     ("phone_numbers", "created_at, number, address_verified", OF_USER),
