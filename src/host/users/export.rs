@@ -23,7 +23,7 @@ use super::host_secrets::HostSecrets;
 /// Export the users of a tenant in the form that `users import` reads
 ///
 /// The command writes JSON Lines with each user's id, username, profile, status, roles and groups. It leaves out sys:
-/// roles, mapped roles, links, passkeys, phone numbers and recovery codes.
+/// roles, mapped roles, links, phone numbers and recovery codes.
 ///
 /// --with-secrets works only on the host of a node, with the node's options. It reads the user database and
 /// SECRETBOX_MASTER_KEY. The TOTP secrets in the export are not encrypted.
@@ -45,7 +45,7 @@ pub struct ExportUsersArgs {
     /// Only the members of the organization with this slug or id
     #[arg(long, value_name = "ORGANIZATION", value_parser = OrganizationRef::parse)]
     organization: Option<OrganizationRef>,
-    /// Add password hashes and TOTP secrets
+    /// Add password hashes, TOTP secrets and passkeys
     #[arg(long)]
     with_secrets: bool,
     #[command(flatten)]

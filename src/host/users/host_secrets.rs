@@ -1,15 +1,19 @@
-//! Adds password hashes and TOTP secrets to an export. They come from the database, so a stolen token reveals none.
+//! Adds password hashes, TOTP secrets and passkeys to an export. They come from the database, so a stolen token reveals none.
 
 use std::sync::Arc;
 use std::time::Duration;
 
-use hellojohn_api::operations::import::ImportedUserSchema;
+use base64::Engine as _;
+use base64::engine::general_purpose::URL_SAFE_NO_PAD;
+use hellojohn_api::operations::import::{ImportedPasskey, ImportedUserSchema};
 use hellojohn_cli::context::CommandContext;
 use hellojohn_cli::error::{CommandError, ExitKind};
 use hellojohn_cli::terminal::Terminal;
 use hellojohn_control::{Slug, field};
 use hellojohn_crypto::sealed::Sealer;
+use hellojohn_store::pg::factors::passkeys::MovedPasskey;
 use hellojohn_store::{Pools, StoreError};
+use serde_json::json;
 use uuid::Uuid;
 
 use super::export::ExportLine;
@@ -45,6 +49,7 @@ impl HostSecrets {
         let ids: Vec<Uuid> = lines.iter().map(|line| line.id.0).collect();
         let mut work = global(&self.pools)?.begin(&self.tenant).await.map_err(unread)?;
         let found = work.users().secrets(&ids).await.map_err(unread)?;
+        let passkeys = work.passkeys().of_users(&ids).await.map_err(unread)?;
         work.commit().await.map_err(unread)?;
         for ExportLine { id, fields } in lines {
             let id = *id;
@@ -65,15 +70,19 @@ impl HostSecrets {
             if let Some(hash) = stored.password_hash.as_ref().filter(|hash| !hash.is_hook_mark()) {
                 field!(ImportedUserSchema.password_hash).set(fields, hash.as_str().into());
             }
+            let own: Vec<ImportedPasskey> =
+                passkeys.iter().filter(|moved| moved.user == id).map(export_passkey).collect();
+            if !own.is_empty() {
+                field!(ImportedUserSchema.passkeys).set(fields, json!(own));
+            }
             if let Some(sealed) = &stored.totp {
                 let secret = self
                     .sealer
                     .open_totp(&self.tenant, id, sealed)
                     .map_err(|error| failed(error.to_string()))?;
                 field!(ImportedUserSchema.totp_secret).set(fields, secret.base32().expose().into());
-            } else if stored.has_other_factor {
-                terminal
-                    .note(&format!("warning: the user {id} loses MFA; passkeys and SMS are not exported"));
+            } else if stored.has_other_factor && own.is_empty() {
+                terminal.note(&format!("warning: the user {id} loses MFA; phone numbers are not exported"));
             }
         }
         Ok(())
@@ -81,5 +90,19 @@ impl HostSecrets {
 
     pub(super) async fn close(&self) {
         self.pools.close(Duration::from_secs(5)).await;
+    }
+}
+
+fn export_passkey(MovedPasskey { rp_id, passkey, .. }: &MovedPasskey) -> ImportedPasskey {
+    ImportedPasskey {
+        id: URL_SAFE_NO_PAD.encode(&passkey.credential.id),
+        public_key: URL_SAFE_NO_PAD.encode(&passkey.credential.public_key),
+        rp_id: rp_id.clone(),
+        user_handle: passkey.user_handle.as_ref().map(|handle| URL_SAFE_NO_PAD.encode(handle)),
+        sign_count: passkey.credential.sign_count,
+        transports: passkey.credential.transports.clone(),
+        name: passkey.name.clone(),
+        created_at: Some(passkey.created_at),
+        second_factor_only: passkey.second_factor_only,
     }
 }

@@ -7,6 +7,7 @@ use data_encoding::BASE32_NOPAD;
 use serde_json::{Value, json};
 
 use super::import::{CommandRun, ran_with, serve};
+use crate::login::authenticator::SoftPasskey;
 use crate::users::import::BCRYPT;
 use crate::world::{Choice, PASSWORD, SECRETBOX, SIGNING, TokenPair, World, text_of};
 
@@ -125,6 +126,25 @@ async fn an_export_gives_no_secret_without_the_key_and_no_stranger_a_right() {
     let refused = host.try_users(scratch.path(), "export DIR/users.jsonl --with-secrets").await;
     assert!(refused.code == 1 && refused.err.contains("cannot export the secrets"), "{}", refused.err);
     assert_eq!(scratch.path().read_dir().unwrap().count(), 0);
+    host.world.end().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_export_has_the_passkeys_and_the_doubt_about_them() {
+    let scratch = tempfile::tempdir().unwrap();
+    let host = Box::pin(Installation::start(SIGNING, SECRETBOX)).await;
+    host.world.set(json!({"passkeys": {}})).await;
+    let mut key = SoftPasskey::new(1).to_import();
+    let more = json!({"rp_id": "localhost", "user_handle": "MQ", "sign_count": 7, "transports": ["nfc", "usb"],
+        "name": "Key ring", "created_at": "2020-01-01T00:00:00.000Z", "second_factor_only": true});
+    key.as_object_mut().unwrap().extend(more.as_object().unwrap().clone());
+    let line = json!({"email": "ceo@example.com", "email_verified": true, "self_registered": true, "passkeys": [key]});
+    std::fs::write(scratch.path().join("users.jsonl"), line.to_string()).unwrap();
+    // With a map, the reader takes only the columns that it knows.
+    host.users(scratch.path(), "import DIR/users.jsonl --map groups=").await;
+    let user: Value =
+        serde_json::from_str(&host.users(scratch.path(), "export --with-secrets").await).unwrap();
+    assert_eq!((&user["passkeys"], &user["self_registered"]), (&line["passkeys"], &json!(true)));
     host.world.end().await;
 }
 

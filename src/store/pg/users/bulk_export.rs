@@ -28,6 +28,7 @@ const PAGE: &str = concat!(
         WHERE jsonb_typeof(r.terms) = 'number') AS expiring, \
     NOT COALESCE(owner_is_known, import_digest IS NOT NULL) AND NOT COALESCE( \
         (SELECT address_verified IS NOT FALSE FROM totp_factors f WHERE f.tenant = $1 AND f.user_id = u.id), \
+        (SELECT bool_and(address_verified) FROM passkeys p WHERE p.tenant = $1 AND p.user_id = u.id), \
         email_verified) AS is_unproven \
     FROM (SELECT * FROM users WHERE tenant = $1 AND id > $2 ORDER BY id LIMIT $3) u ORDER BY id"
 );
@@ -48,7 +49,7 @@ pub struct UserWithRoles {
     pub roles: Vec<String>,
     /// All stored roles that have an expiry.
     pub expiring: HeldRoles,
-    /// No owner is recorded, and the TOTP secret is unproven. Without a secret, the email address is unconfirmed.
+    /// No owner is recorded, and the TOTP secret is unproven, or else a passkey. Without both, the email address is unconfirmed.
     pub is_unproven: bool,
 }
 
