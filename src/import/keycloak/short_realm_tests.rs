@@ -138,6 +138,28 @@ fn the_password_grant_is_kept_where_it_is_the_only_grant() {
 }
 
 #[test]
+fn the_password_grant_is_the_only_grant_if_no_redirect_uri_comes_along() {
+    let client = |id: &str, root: &str, uri: &str| {
+        json!({"clientId": id, "publicClient": true, "directAccessGrantsEnabled": true, "rootUrl": root,
+            "redirectUris": [uri]})
+    };
+    let realm = json!({"clients": [
+        client("rootless", "", "/*"),
+        client("rooted", "https://app.example", "/*"),
+        client("native", "", "myapp://callback"),
+    ]});
+    let strict = convert(realm.clone(), false);
+    assert_eq!(noted(&strict, "Pass --compatible to keep it,"), ["rootless"]);
+    assert!(!strict.clients["rootless"].contains_key("exceptions"));
+
+    let compatible = convert(realm, true);
+    let expected = json!({"/exceptions": {"password_grant": true}, "/providers": ["password"],
+        "/grant_types": ["authorization_code", "refresh_token"], "/redirect_uris": null});
+    assert_fields(&summary(&compatible)["clients"]["rootless"], &expected);
+    assert_eq!(noted(&compatible, "lose the password grant"), ["native", "rooted"]);
+}
+
+#[test]
 fn a_password_grant_with_further_checks_stays_closed() {
     let step = |name: &str| json!({"authenticator": name, "requirement": "REQUIRED"});
     let otp = "direct-grant-validate-otp";

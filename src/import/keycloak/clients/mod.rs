@@ -115,13 +115,16 @@ impl<'a> RealmConversion<'a> {
         document["grant_types"] = json!(grants);
         self.convert_lifetimes(id, client, &mut document);
         self.convert_signatures(id, attributes, &mut document);
-        if has_password_grant {
-            self.open_password_grant(id, client, &mut document);
-        } else if uses_browser(client) {
+        if uses_browser(client) {
             self.convert_urls(id, client, &mut document);
             self.convert_login_rules(id, client, &mut document);
+        } else if has_password_grant {
+            self.allow_only_passwords(id, client, &mut document);
         } else {
             close_logins(&mut document);
+        }
+        if has_password_grant {
+            document["exceptions"]["password_grant"] = json!(true);
         }
         if is_public && !has_pkce && has_code_flow(client) {
             self.note(id, "Public clients must use PKCE.", "Switch on S256 in the application.");

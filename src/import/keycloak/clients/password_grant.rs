@@ -2,7 +2,8 @@
 
 use serde_json::{Value, json};
 
-use super::uses_browser;
+use super::urls::has_usable_redirect;
+use super::{has_code_flow, has_device_grant};
 use crate::keycloak::RealmConversion;
 use crate::keycloak::export::{is_demanded, is_on, some_text};
 use crate::keycloak::flows::FlowDemands;
@@ -10,10 +11,12 @@ use crate::keycloak::flows::FlowDemands;
 /// Keycloak refuses the grant to a client that is bearer-only or requires consent.
 pub(super) fn needs_password_grant(client: &Value) -> bool {
     let has_service_account = is_on(&client["serviceAccountsEnabled"]) && !is_on(&client["publicClient"]);
+    let has_browser_login =
+        has_device_grant(client) || (has_code_flow(client) && has_usable_redirect(client));
     is_on(&client["directAccessGrantsEnabled"])
         && !is_on(&client["bearerOnly"])
         && !is_demanded(&client["consentRequired"])
-        && !uses_browser(client)
+        && !has_browser_login
         && !has_service_account
 }
 
@@ -72,12 +75,11 @@ impl RealmConversion<'_> {
         flow.takes_password && flow.is_open()
     }
 
-    /// Opens nothing else: the client gets no redirect URI, no identity provider and no password API.
-    pub(super) fn open_password_grant(&mut self, id: &str, client: &Value, document: &mut Value) {
+    /// For a client without a browser flow. It gets no redirect URI, no identity provider and no password API.
+    pub(super) fn allow_only_passwords(&mut self, id: &str, client: &Value, document: &mut Value) {
         let origins = json!({"rootUrl": client["rootUrl"], "webOrigins": client["webOrigins"]});
         self.convert_urls(id, &origins, document);
         document["providers"] = json!(["password"]);
         document["password_api"] = json!(false);
-        document["exceptions"]["password_grant"] = json!(true);
     }
 }

@@ -104,6 +104,15 @@ impl RealmConversion<'_> {
     }
 }
 
+/// Whether a redirect URI comes along, at least as an exception.
+pub(super) fn has_usable_redirect(client: &Value) -> bool {
+    texts(&client["redirectUris"]).map(|url| absolute_url(client, url)).any(|url| {
+        let pattern = pattern_of(&url, is_on(&client["publicClient"]));
+        check_client(json!({"redirect_uris": [url.trim_end_matches('*')]})).is_ok()
+            || check_client(json!({"exceptions": {"redirect_uris": [pattern]}})).is_ok()
+    })
+}
+
 pub(super) fn absolute_url(client: &Value, url: &str) -> String {
     let root = if url.starts_with('/') { text(&client["rootUrl"]).trim_end_matches('/') } else { "" };
     format!("{root}{url}")
