@@ -13,6 +13,7 @@ pub(super) fn complete_realm(realm: &mut Value) {
     declare_held_roles(realm);
     set_default(realm, "accessTokenLifespan", json!(300));
     set_default(realm, "ssoSessionMaxLifespan", json!(36_000));
+    set_default(realm, "ssoSessionIdleTimeout", json!(1800));
     if realm["clientScopes"].is_null() {
         set_default(realm, "clientScopes", built_in_scopes());
         set_default(realm, "defaultDefaultClientScopes", json!(["profile", "email", "roles", "role_list"]));

@@ -15,13 +15,14 @@ const REALM_READ: &str = "realm, displayName, enabled, attributes, components, u
     scopeMappings, clientScopeMappings, identityProviders, identityProviderMappers, authenticationFlows, \
     authenticatorConfig, requiredActions, browserFlow, registrationFlow, firstBrokerLoginFlow, registrationAllowed, \
     verifyEmail, resetPasswordAllowed, passwordPolicy, smtpServer, defaultSignatureAlgorithm, accessTokenLifespan, \
+    rememberMe, ssoSessionIdleTimeoutRememberMe, ssoSessionMaxLifespanRememberMe, \
     ssoSessionMaxLifespan, ssoSessionIdleTimeout, offlineSessionIdleTimeout, clientSessionMaxLifespan, \
     clientSessionIdleTimeout, clientOfflineSessionMaxLifespan, clientOfflineSessionIdleTimeout, loginTheme, emailTheme, \
     accountTheme, localizationTexts, eventsEnabled, bruteForceProtected, organizations, clientPolicies, frontendUrl";
 /// Most are details of a feature whose loss is reported. Older exports repeat some among the realm's attributes.
 const REALM_HARMLESS: &str = "id, keycloakVersion, displayNameHtml, adminTheme, darkMode, notBefore, sslRequired, \
-    requiredCredentials, rememberMe, ssoSessionIdleTimeoutRememberMe, ssoSessionMaxLifespanRememberMe, \
-    revokeRefreshToken, refreshTokenMaxReuse, offlineSessionMaxLifespan, accessTokenLifespanForImplicitFlow, \
+    requiredCredentials, revokeRefreshToken, refreshTokenMaxReuse, offlineSessionMaxLifespan, \
+    accessTokenLifespanForImplicitFlow, \
     registrationEmailAsUsername, editUsernameAllowed, duplicateEmailsAllowed, userProfileEnabled, bruteForceStrategy, \
     permanentLockout, failureFactor, maxFailureWaitSeconds, maxDeltaTimeSeconds, maxTemporaryLockouts, \
     minimumQuickLoginWaitSeconds, quickLoginCheckMilliSeconds, waitIncrementSeconds, otpPolicy*, \

@@ -16,6 +16,7 @@ mod plain_passwords;
 mod roles;
 #[cfg(test)]
 mod saml_tests;
+mod sessions;
 mod settings;
 #[cfg(test)]
 mod short_realm_tests;

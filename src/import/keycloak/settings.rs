@@ -9,14 +9,13 @@ use super::flows::FlowDemands;
 use super::roles::MFA_ROLE;
 
 /// Fields of a realm that have no equivalent, as JSON pointers, each with its remedy.
-const LEFT_OUT: [(&str, &str); 11] = [
+const LEFT_OUT: [(&str, &str); 10] = [
     ("/loginTheme", "Set settings.branding and settings.texts."),
     ("/emailTheme", "Set settings.branding and settings.texts."),
     ("/accountTheme", "Set settings.branding."),
     ("/localizationTexts", "Set settings.texts."),
     ("/eventsEnabled", "Read the audit log, or set settings.events."),
     ("/bruteForceProtected", "Check the lockout of the nodes, which applies instead."),
-    ("/ssoSessionIdleTimeout", "Set settings.sessions.idleSeconds. It limits browser sessions, not tokens."),
     ("/offlineSessionIdleTimeout", "Raise refresh_ttl_seconds of the clients that use offline tokens."),
     ("/organizations", "Set settings.organizations. Then create each one with its members and providers."),
     ("/clientPolicies/policies", "Check each client's file against your policies."),
@@ -51,6 +50,7 @@ impl RealmConversion<'_> {
                 "refreshTtlSeconds": seconds("ssoSessionMaxLifespan", limits::REFRESH_TTL_SECONDS),
             })),
         });
+        self.convert_sessions();
         self.convert_logins();
         self.convert_registration();
         self.convert_password_policy();
@@ -160,13 +160,6 @@ impl RealmConversion<'_> {
             if realm.pointer(pointer).is_some_and(|value| !unset.contains(value)) {
                 self.note(pointer.trim_start_matches('/'), "Settings of the realm are left out.", remedy);
             }
-        }
-        if positive(&realm["ssoSessionMaxLifespan"]).is_some() {
-            self.note(
-                "ssoSessionMaxLifespan",
-                "The realm's session lifespan limits refresh tokens, but not browser sessions.",
-                "Set settings.sessions.lifetimeSeconds.",
-            );
         }
         self.note("realm", "Sessions, tokens and consents are left out.", "Users log in again.");
         if !is_on(&realm["resetPasswordAllowed"]) {

@@ -322,6 +322,30 @@ fn a_clients_limits_and_signatures_come_along_or_close_it() {
 }
 
 #[test]
+fn the_lifetimes_of_sessions_come_along_and_each_difference_is_named() {
+    let (use_note, half, stay, range) =
+        ("count as a use", "half its lifetime", "stay logged in", "nearest allowed");
+    let cases = json!([
+        [{}, {"lifetimeSeconds": 36_000, "idleSeconds": 1800}, [use_note]],
+        [{"ssoSessionIdleTimeout": 36_000}, {"lifetimeSeconds": 36_000}, [half]],
+        [{"ssoSessionMaxLifespanRememberMe": 99_000}, {"lifetimeSeconds": 36_000, "idleSeconds": 1800}, [use_note]],
+        [{"rememberMe": true, "ssoSessionMaxLifespanRememberMe": 0},
+            {"lifetimeSeconds": 36_000, "idleSeconds": 1800, "staySeconds": 36_000}, [use_note]],
+        [{"rememberMe": true, "ssoSessionMaxLifespanRememberMe": 99_000},
+            {"lifetimeSeconds": 36_000, "idleSeconds": 1800, "staySeconds": 99_000}, [use_note, stay]],
+        [{"ssoSessionIdleTimeout": 60, "ssoSessionMaxLifespan": 9_000_000},
+            {"lifetimeSeconds": 2_592_000, "idleSeconds": 300}, [use_note, range]],
+    ]);
+    for case in cases.as_array().unwrap() {
+        let converted = convert(case[0].clone(), false);
+        assert_eq!(converted.tenant["settings"]["sessions"], case[1]);
+        let mut named = vec![use_note, half, stay, range];
+        named.retain(|words| !noted(&converted, words).is_empty());
+        assert_eq!(json!(named), case[2], "{case}");
+    }
+}
+
+#[test]
 fn a_field_that_nobody_reads_is_reported_without_its_value() {
     let realm = json!({
         "newSwitch": "planted", "newSwitchOff": false, "loginWithEmailAllowed": false, "accessCodeLifespan": 60,

@@ -107,8 +107,6 @@ fn the_advice_names_the_setting_that_replaces_a_loss() {
         "Set settings.organizations",
         "Set settings.texts",
         "Set settings.terms",
-        "Set settings.sessions.idleSeconds",
-        "Set settings.sessions.lifetimeSeconds",
         "Set settings.pushedRequests",
         "set require.level",
     ] {
