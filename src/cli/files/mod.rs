@@ -51,8 +51,8 @@ struct ScopesFile {
     without: Vec<String>,
 }
 
-/// Thousands of tenants need more calls than the rate limit allows in a minute.
-async fn call_patiently<O: Operation + Clone>(
+/// Thousands of tenants or organizations need more calls than the rate limit allows in a minute.
+pub(crate) async fn call_patiently<O: Operation + Clone>(
     api: &ApiClient,
     rng: &dyn Rng,
     call: &ApiCall<O>,

@@ -18,6 +18,7 @@ use percent_encoding::{AsciiSet, CONTROLS, utf8_percent_encode};
 use serde_json::Value;
 use url::Url;
 
+use super::organizations::import_organizations;
 use super::proxy_rules::KeycloakProxyRules;
 use super::realm_files;
 use super::report::{RealmImportOutcome, show_report};
@@ -31,6 +32,7 @@ use crate::users::sender::{BulkClient, NotSent};
 
 /// Fewer than the route takes, because each link costs two statements.
 const USERS_PER_REQUEST: usize = 200;
+const CHANGE_MESSAGE: &str = "Import from Keycloak";
 /// What Keycloak encodes of a realm's name in its issuer, besides all that is not ASCII.
 const ENCODED: &AsciiSet = &CONTROLS.add(b' ');
 
@@ -189,7 +191,8 @@ impl ImportKeycloak {
         let passed_on =
             self.public_url.as_ref().filter(|_| self.takes_keycloaks_origin(issuer)).unwrap_or(issuer);
         let directory = context.directory.join(&self.out);
-        if directory.join(slug.as_str()).join("tenant.yaml").exists() {
+        let tenant_file = directory.join(slug.as_str()).join("tenant.yaml");
+        if tenant_file.exists() {
             converted.notes.add(
                 slug.as_str(),
                 "The existing configuration files were applied, without later changes in Keycloak.",
@@ -198,7 +201,10 @@ impl ImportKeycloak {
         } else {
             realm_files::write(&directory, slug, converted)?;
         }
-        Box::pin(apply_tenant(context, &api, &directory, slug, "Import from Keycloak")).await?;
+        Box::pin(apply_tenant(context, &api, &directory, slug, CHANGE_MESSAGE)).await?;
+        if Box::pin(import_organizations(&api, context.rng.as_ref(), slug, &tenant_file, converted)).await? {
+            Box::pin(apply_tenant(context, &api, &directory, slug, CHANGE_MESSAGE)).await?;
+        }
         if let Some(key) = key {
             Box::pin(import_key(&api, slug, key))
                 .await

@@ -1,6 +1,7 @@
 //! `hellojohn import …`: moves a whole realm of another identity provider into a tenant.
 
 mod keycloak;
+mod organizations;
 mod proxy_rules;
 mod realm_files;
 mod report;

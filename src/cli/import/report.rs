@@ -34,13 +34,17 @@ pub(super) fn show_report(
         notes.push(json!({"problem": problem, "remedy": remedy, "subjects": subjects}));
     }
     let mut document = json!({"tenant": slug, "issuer": issuer, "dry_run": outcome.is_none(),
-        "clients": realm.clients.len(), "users": realm.users.len(), "notes": notes});
+        "clients": realm.clients.len(), "users": realm.users.len(),
+        "organizations": realm.organizations.len(), "notes": notes});
     let mut summary = vec![
         ("tenant", slug.to_string()),
         ("issuer", issuer.to_owned()),
         ("clients", realm.clients.len().to_string()),
         ("users", realm.users.len().to_string()),
     ];
+    if !realm.organizations.is_empty() {
+        summary.push(("organizations", realm.organizations.len().to_string()));
+    }
     let mut ending = "This was a dry run. Nothing was written.".to_owned();
     if let Some(RealmImportOutcome { directory, users, proxy }) = outcome {
         let directory = directory.display().to_string();

@@ -14,6 +14,9 @@ use super::email::Email;
 use super::user_origin::UserOrigin;
 use super::username::{PREFERRED_USERNAME, read_name};
 
+/// Longest custom attributes, in bytes of JSON.
+pub const MAX_CUSTOM: usize = 16 * 1024;
+
 /// Identifier of an account; the `sub` of its tokens.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(transparent)]

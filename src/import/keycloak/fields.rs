@@ -18,7 +18,8 @@ const REALM_READ: &str = "realm, displayName, enabled, attributes, components, u
     rememberMe, ssoSessionIdleTimeoutRememberMe, ssoSessionMaxLifespanRememberMe, \
     ssoSessionMaxLifespan, ssoSessionIdleTimeout, offlineSessionIdleTimeout, clientSessionMaxLifespan, \
     clientSessionIdleTimeout, clientOfflineSessionMaxLifespan, clientOfflineSessionIdleTimeout, loginTheme, emailTheme, \
-    accountTheme, localizationTexts, eventsEnabled, bruteForceProtected, organizations, clientPolicies, frontendUrl";
+    accountTheme, localizationTexts, eventsEnabled, bruteForceProtected, organizations, organizationsEnabled, \
+    clientPolicies, frontendUrl";
 /// Most are details of a feature whose loss is reported. Older exports repeat some among the realm's attributes.
 const REALM_HARMLESS: &str = "id, keycloakVersion, displayNameHtml, adminTheme, darkMode, notBefore, sslRequired, \
     requiredCredentials, revokeRefreshToken, refreshTokenMaxReuse, offlineSessionMaxLifespan, \
@@ -68,6 +69,8 @@ const USER: &str = "id, username, enabled, email, emailVerified, firstName, last
     serviceAccountClientId, clientConsents, disableableCredentialTypes, notBefore, access, origin";
 const GROUP: &str = "id, name, description, path, parentId, attributes, realmRoles, clientRoles, subGroups, \
     subGroupCount, access";
+const ORGANIZATION: &str =
+    "id, name, alias, enabled, description, attributes, domains, members, identityProviders, groups";
 const ROLE: &str = "id, name, description, composite, composites, clientRole, containerId";
 const SCOPE: &str = "id, name, description, protocol, attributes, protocolMappers";
 const SCOPE_ATTRIBUTES: &str = "include.in.token.scope, include.in.openid.provider.metadata, \
@@ -97,6 +100,9 @@ impl RealmConversion<'_> {
         }
         for user in list(&realm["users"]) {
             self.note_unread("users", "", user, &[USER]);
+        }
+        for organization in list(&realm["organizations"]) {
+            self.note_unread("organizations", "", organization, &[ORGANIZATION]);
         }
         let mut groups: Vec<&Value> = list(&realm["groups"]).collect();
         while let Some(group) = groups.pop() {

@@ -10,6 +10,9 @@ mod fields;
 mod flows;
 #[cfg(test)]
 mod mapper_tests;
+#[cfg(test)]
+mod organization_tests;
+mod organizations;
 mod passkeys;
 mod placeholders;
 mod plain_passwords;
@@ -41,6 +44,7 @@ use serde_json::{Map, Value, json};
 use uuid::Uuid;
 
 use self::clients::mappers::ValueShape;
+pub use self::organizations::RealmOrganization;
 pub use self::placeholders::fill_placeholders;
 use self::placeholders::is_real_secret;
 use self::plain_passwords::PlainPassword;
@@ -67,6 +71,7 @@ pub struct ConvertedRealm {
     pub clients: BTreeMap<String, Map<String, Value>>,
     /// By the path that the documents name in `fromFile`.
     pub secrets: BTreeMap<String, SecretString>,
+    pub organizations: Vec<RealmOrganization>,
     pub users: Vec<Value>,
     plain_passwords: Vec<PlainPassword>,
     pub notes: RealmNotes,
@@ -152,6 +157,7 @@ pub fn convert_realm(
     conversion.convert_user_profile(&user_profile);
     conversion.convert_saml_clients();
     conversion.convert_users();
+    conversion.convert_organizations();
     conversion.note_unread_fields();
     let RealmConversion { settings, mut result, .. } = conversion;
     result.tenant.insert("settings".to_owned(), settings);

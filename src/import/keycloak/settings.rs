@@ -9,7 +9,7 @@ use super::flows::FlowDemands;
 use super::roles::MFA_ROLE;
 
 /// Fields of a realm that have no equivalent, as JSON pointers, each with its remedy.
-const LEFT_OUT: [(&str, &str); 10] = [
+const LEFT_OUT: [(&str, &str); 9] = [
     ("/loginTheme", "Set settings.branding and settings.texts."),
     ("/emailTheme", "Set settings.branding and settings.texts."),
     ("/accountTheme", "Set settings.branding."),
@@ -17,7 +17,6 @@ const LEFT_OUT: [(&str, &str); 10] = [
     ("/eventsEnabled", "Read the audit log, or set settings.events."),
     ("/bruteForceProtected", "Check the lockout of the nodes, which applies instead."),
     ("/offlineSessionIdleTimeout", "Raise refresh_ttl_seconds of the clients that use offline tokens."),
-    ("/organizations", "Set settings.organizations. Then create each one with its members and providers."),
     ("/clientPolicies/policies", "Check each client's file against your policies."),
     ("/federatedUsers", "These users get new ids at their first login. Give them their roles again."),
 ];

@@ -95,7 +95,6 @@ fn realms_of_keycloak_22_and_26_are_converted() {
 #[test]
 fn the_advice_names_the_setting_that_replaces_a_loss() {
     let changes = json!({
-        "/organizations": [{"name": "Globex"}],
         "/localizationTexts": {"en": {"loginTitle": "Welcome"}},
         "/users/1/requiredActions": ["terms_and_conditions"],
         "/clients/0/attributes": {"require.pushed.authorization.requests": "true"},
@@ -103,13 +102,9 @@ fn the_advice_names_the_setting_that_replaces_a_loss() {
     });
     let result = converted(EXPORTS[0], &changes);
     assert_fields(&result, &json!({"/clients/wiki/enabled": false, "/users/1/status": "disabled"}));
-    for advice in [
-        "Set settings.organizations",
-        "Set settings.texts",
-        "Set settings.terms",
-        "Set settings.pushedRequests",
-        "set require.level",
-    ] {
+    for advice in
+        ["Set settings.texts", "Set settings.terms", "Set settings.pushedRequests", "set require.level"]
+    {
         assert!(result["notes"].as_str().unwrap().contains(advice), "{advice}");
     }
 }

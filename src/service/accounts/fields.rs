@@ -5,6 +5,7 @@ use hellojohn_crypto::password::Password;
 use hellojohn_domain::accounts::email::Email;
 use hellojohn_domain::accounts::password_policy::{PasswordContext, PasswordPolicy};
 use hellojohn_domain::accounts::personal_name::check_name;
+use hellojohn_domain::accounts::user::MAX_CUSTOM;
 use hellojohn_domain::values::pasted;
 use serde_json::{Map, Value};
 use url::Url;
@@ -15,8 +16,6 @@ use crate::{Error, FieldError, Result};
 
 /// Longest URL of a picture, in bytes.
 const MAX_PICTURE: usize = 2048;
-/// Longest custom attributes, in bytes of JSON.
-const MAX_CUSTOM: usize = 16 * 1024;
 /// Longest language tag, in bytes (RFC 5646 §4.4.1).
 const MAX_LOCALE: usize = 35;
 

@@ -3,5 +3,6 @@
 pub(super) mod directories;
 mod directory_mappers;
 mod maps;
+pub(super) mod organization_providers;
 mod provider_mappers;
 mod providers;

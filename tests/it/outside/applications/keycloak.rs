@@ -128,6 +128,42 @@ async fn a_realm_of_keycloak_22_keeps_its_urls_behind_nginx() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn organizations_move_with_their_members_and_provider_and_a_second_run_changes_nothing() {
+    let mut realm: Value = serde_json::from_str(REALM_26).unwrap();
+    let linked = &mut realm["users"][2];
+    linked["email"] = json!("hank@globex.example");
+    let managed = json!({"username": linked["username"], "membershipType": "MANAGED"});
+    realm["organizationsEnabled"] = json!(true);
+    realm["identityProviderMappers"] = json!([]);
+    realm["organizations"] = json!([
+        {"name": "Globex", "alias": "globex", "domains": [{"name": "globex.example"}], "members": [managed],
+            "identityProviders": [{"alias": realm["identityProviders"][0]["alias"]}]},
+        {"name": "Initech", "alias": "initech", "enabled": false, "members": [{"username": "ann"}]},
+    ]);
+    let moving = RealmMove::prepare(&realm.to_string()).await;
+    let read = |command: &[&str]| -> Value {
+        let ran = moving.node.command(command);
+        serde_json::from_slice(&ran.stdout).unwrap_or_else(|_| panic!("{ran:?}"))
+    };
+    let organizations = || read(&["organizations", "list", "--tenant", "works"]);
+    assert_eq!(moving.import(&[], 0)["created"], 4);
+    let first = organizations();
+    let (globex, initech) = (&first["items"][0], &first["items"][1]);
+    assert_eq!([&globex["status"], &initech["status"]], ["active", "disabled"], "{first}");
+    for (slug, email) in [("globex", "hank@globex.example"), ("initech", EMAIL)] {
+        let members = read(&["organizations", "members", "--tenant", "works", slug]);
+        assert_eq!(members["items"][0]["email"], email, "{members}");
+    }
+    let provider =
+        || read(&["admin", "tenants", "get", "works"])["settings"]["socialProviders"]["corp-sso"].take();
+    assert_eq!(provider()["organization"], globex["id"]);
+
+    assert_eq!(moving.import(&[], 0)["unchanged"], 4);
+    assert_eq!(organizations(), first);
+    assert_eq!(provider()["organization"], globex["id"]);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_realm_of_keycloak_26_keeps_its_issuer_and_key_behind_caddy() {
     let (Some(place), Some(caddy)) = (OAUTH2_PROXY.find().await, CADDY.find().await) else { return };
     let moving = RealmMove::prepare(REALM_26).await;
