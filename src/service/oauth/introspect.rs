@@ -149,7 +149,7 @@ impl OAuthService {
         asker: Option<&TenantClient>,
         token: &str,
     ) -> Result<Option<Introspection>> {
-        let (claims, user) = match self.verify_token_or_key(asker, token).await {
+        let (mut claims, user) = match self.verify_token_or_key(asker, token).await {
             Ok(live) => live,
             Err(error) if error.code() == Code::InvalidToken => return Ok(None),
             Err(error) => return Err(error),
@@ -160,7 +160,15 @@ impl OAuthService {
         let view = self.0.plane.view();
         let entry = Slug::parse(&claims.tid).ok().and_then(|slug| view.tenant(&slug));
         let username = entry.zip(user.as_ref());
-        let username = username.and_then(|(entry, user)| user_claims::preferred_username(entry, user));
+        let mut username = username.and_then(|(entry, user)| user_claims::preferred_username(entry, user));
+        let client = entry.and_then(|entry| entry.clients.get(claims.client_id.as_str()));
+        // Quarkus checks its `required-claims` here too, and names its principal after `username`.
+        if client.is_some_and(|client| client.keycloak_profile) {
+            claims.rights.insert("azp".to_owned(), Value::from(claims.client_id.as_str()));
+            if user.is_none() {
+                username = claims.rights.get("preferred_username").and_then(Value::as_str).map(str::to_owned);
+            }
+        }
         Ok(Some(Introspection {
             active: true,
             scope: Some(claims.scope),

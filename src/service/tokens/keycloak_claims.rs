@@ -33,6 +33,11 @@ pub(super) fn keycloak_claim(claim: KeycloakClaim, roles: &[Role], client: &Clie
     }
 }
 
+/// The username of a client's service account in Keycloak.
+pub(super) fn format_service_username(client: &ClientId) -> String {
+    format!("service-account-{}", client.as_str().to_ascii_lowercase())
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

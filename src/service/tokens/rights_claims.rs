@@ -9,6 +9,7 @@ use hellojohn_domain::roles::held_roles::service_roles;
 use serde_json::{Map, Value};
 
 use super::RoleClaims;
+use super::keycloak_claims::format_service_username;
 use super::organization_list::{ORGANIZATIONS, asks_for_list};
 use super::source_values::{source_value, user_field};
 use crate::access::AllowedGrant;
@@ -84,7 +85,14 @@ impl<'a> RightsClaims<'a> {
         if rights.claims.is_empty() {
             return Map::new();
         }
-        rights.values(None, &RoleClaims::of(&service_roles(&entry.tenant, client), &entry.tenant, client))
+        let roles = RoleClaims::of(&service_roles(&entry.tenant, client), &entry.tenant, client);
+        let mut values = rights.values(None, &roles);
+        // Quarkus names its principal after this claim.
+        let username = UserField::Username.standard_claim();
+        if client.keycloak_profile && rights.claims.contains_key(username) {
+            values.insert(username.to_owned(), Value::from(format_service_username(&client.client_id)));
+        }
+        values
     }
 
     /// The claims with roles or groups that did not fit into this access token, if there are any.

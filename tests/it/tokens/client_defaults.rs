@@ -166,6 +166,24 @@ async fn the_keycloak_profile_changes_the_form_of_tokens_and_not_their_kind() {
 }
 
 #[tokio::test]
+async fn only_the_keycloak_profile_gives_a_service_a_username() {
+    let world = World::with_apps().await;
+    let header = basic("server", &world.secret("acme", "server").await);
+    let (name, claims) = ("service-account-server", json!({"preferred_username": "username"}));
+    for (patch, expected) in [
+        (json!({"keycloak_profile": true}), json!([null, null, "server"])),
+        (json!({"claims": claims}), json!([name, name, "server"])),
+        (json!({"keycloak_profile": false}), json!([null, null, null])),
+    ] {
+        world.put_client("acme", "server", patch).await;
+        let token = text_of(&service_token(&world, &header, &[]).await.json(), "access_token");
+        let state = introspect(&world, &header, &token).await;
+        assert_eq!(json!([payload(&token)["preferred_username"], state["username"], state["azp"]]), expected);
+    }
+    world.end().await;
+}
+
+#[tokio::test]
 async fn only_the_keycloak_profile_lets_a_service_ask_for_openid() {
     let world = World::with_apps().await;
     let header = basic("server", &world.secret("acme", "server").await);

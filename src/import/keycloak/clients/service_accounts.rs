@@ -38,8 +38,8 @@ impl RealmConversion<'_> {
         }
         self.note(
             id,
-            "Tokens of service accounts have the client ID as subject, and no preferred_username.",
-            "Update the APIs that know a service account by one of these claims.",
+            "Tokens of service accounts have the client ID as subject.",
+            "Update the APIs that know a service account by its sub.",
         );
         let roles = self.service_roles(id, account);
         if !roles.is_empty() {
