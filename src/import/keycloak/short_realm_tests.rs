@@ -54,6 +54,28 @@ fn user(name: &str, credentials: &Value) -> Value {
 }
 
 #[test]
+fn the_organization_mapper_needs_a_realm_with_organizations() {
+    for (is_enabled, mut config, source) in [
+        (true, json!({"multivalued": "true"}), Some("keycloak.organization")),
+        (true, json!({"addOrganizationId": "true"}), Some("keycloak.organization_with_id")),
+        (true, json!({"addOrganizationAttributes": "true"}), None),
+        (true, json!({"multivalued": "false"}), None),
+        (false, json!({}), None),
+    ] {
+        config["claim.name"] = json!("organization");
+        let scope =
+            json!({"name": "organization", "protocolMappers": [mapper("organization-membership", config)]});
+        let realm = json!({"organizationsEnabled": is_enabled, "clientScopes": [scope],
+            "clients": [app(json!({"optionalClientScopes": ["organization"]}))]});
+        let converted = convert(realm, false);
+        let expected = json!({"/clients/app/claim_sources/organization/organization": source,
+            "/clients/app/organizations": source.and(Some("optional"))});
+        assert_fields(&summary(&converted), &expected);
+        assert_eq!(noted(&converted, "Protocol mappers").is_empty(), source.is_some() || !is_enabled);
+    }
+}
+
+#[test]
 fn a_user_without_an_email_address_logs_in_by_username() {
     let converted =
         convert(json!({"users": [user("ann", &json!([{"type": "password", "value": "x"}]))]}), false);

@@ -2,9 +2,12 @@
 //!
 //! No node caches a membership, so every decision sees a removal.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use hellojohn_control::documents::{Client, ClientOrganizations, OrganizationSettings, SourceKey};
+use hellojohn_control::documents::{
+    ClaimSource, Client, ClientOrganizations, OrganizationSettings, SourceKey,
+};
 use hellojohn_control::{Slug, TenantEntry};
 use hellojohn_domain::accounts::user::UserId;
 use hellojohn_domain::login::first_factor::FirstFactor;
@@ -84,6 +87,21 @@ fn login_opens(entry: &TenantEntry, first: &FirstFactor, organization: Organizat
     }
 }
 
+/// Whether the client gets Keycloak's claim of the organization only by scopes that the grant lacks. Keycloak offers that
+/// scope to every client, and lets a user choose only if the application asks for it.
+fn omits_organization_scope(client: &Client, grant: &Grant) -> bool {
+    let has_claim =
+        |sources: &BTreeMap<String, ClaimSource>| sources.values().any(ClaimSource::is_keycloak_organization);
+    let scopes = || client.claim_sources.iter().filter(|(_, sources)| has_claim(sources));
+    client.keycloak_profile
+        && client.organizations == ClientOrganizations::Optional
+        // The page that sets up MFA asks without scopes, and must find the organization's rule.
+        && (grant.is_predicted() || !grant.scope().is_empty())
+        && !has_claim(&client.claims)
+        && scopes().next().is_some()
+        && scopes().all(|(name, _)| grant.scope().iter().all(|granted| granted.as_str() != name.as_str()))
+}
+
 /// The organizations that a request is about.
 enum MeantOrganizations {
     None,
@@ -107,6 +125,9 @@ impl AccessRequest<'_> {
         let wanted = self.grant.wanted_organization().filter(|_| is_used).cloned();
         match wanted.or_else(|| self.grant.organization().map(OrganizationRef::Id)) {
             Some(named) => MeantOrganizations::Named(named),
+            None if self.client.is_some_and(|client| omits_organization_scope(client, &self.grant)) => {
+                MeantOrganizations::None
+            }
             None if is_used && self.point.chooses_organization() => FirstFactor::from_amr(self.grant.amr())
                 .and_then(|first| organization_of_login(self.entry, &first))
                 .map_or(MeantOrganizations::Any, MeantOrganizations::OfLogin),

@@ -64,6 +64,7 @@ pub use page_tenant::PageTenant;
 pub use params::{ParameterError, Params};
 pub use registration::{AgentRegistration, AgentRegistrationRequest};
 pub use rights::{TokenRights, UserRights};
+pub use scope::find_organization_in_scope;
 pub use tenant_lookup::{NamedClient, TenantHint};
 pub use trial::{ClientTrial, TrialStart};
 

@@ -1,9 +1,10 @@
 //! The `scope` and `resource` of a request (RFC 6749 §3.3, RFC 8707 §2).
 
-use hellojohn_control::documents::Client;
-use hellojohn_control::{ScopeName, TenantEntry};
+use hellojohn_control::documents::{Client, ClientOrganizations};
+use hellojohn_control::{ScopeName, Slug, TenantEntry};
 use hellojohn_domain::applications::usual_scopes::has_usual_scopes;
 use hellojohn_domain::oauth::consent::OFFLINE_SCOPE;
+use hellojohn_domain::organizations::OrganizationRef;
 
 use super::Params;
 use crate::access::resources::{allows_scope_at_any, find_allowed};
@@ -12,6 +13,8 @@ use crate::{Code, Error, Result};
 
 /// Most scopes of a request.
 const MAX_SCOPES: usize = 256;
+/// Keycloak's scope for the user's organization.
+const ORGANIZATION_SCOPE: &str = "organization";
 
 /// Parses the `scope` of a client that speaks for itself: each name once, in the order of the request. `None`
 /// without the parameter.
@@ -39,7 +42,10 @@ pub(crate) fn parse_known_scope(
     text: Option<&str>,
 ) -> Result<Option<Vec<ScopeName>>> {
     let Some(text) = text else { return Ok(None) };
-    let names = split_names(text)?;
+    let mut names = split_names(text)?;
+    if find_organization_alias(entry, client, text).is_some() && !names.contains(&ORGANIZATION_SCOPE) {
+        names.push(ORGANIZATION_SCOPE);
+    }
     let is_known = |scope: &ScopeName| {
         // An agent's scopes are narrowed later, and may then be empty.
         entry.scopes.contains(scope)
@@ -55,6 +61,29 @@ pub(crate) fn parse_known_scope(
         ));
     }
     Ok(Some(known))
+}
+
+/// What follows the colon in Keycloak's scope `organization:ALIAS` or `organization:*`.
+fn find_organization_alias<'a>(entry: &TenantEntry, client: &Client, text: &'a str) -> Option<&'a str> {
+    let reads_alias = client.keycloak_profile
+        && client.organizations != ClientOrganizations::Off
+        && client.scopes.iter().any(|scope| scope.as_str() == ORGANIZATION_SCOPE);
+    if !reads_alias {
+        return None;
+    }
+    text.split(' ')
+        .filter(|name| !ScopeName::parse(name).is_ok_and(|scope| entry.scopes.contains(&scope)))
+        .find_map(|name| name.strip_prefix(ORGANIZATION_SCOPE)?.strip_prefix(':'))
+}
+
+/// The organization that Keycloak's scope names. An alias that is no slug leaves the choice to the user.
+pub fn find_organization_in_scope(
+    entry: &TenantEntry,
+    client: &Client,
+    text: &str,
+) -> Option<OrganizationRef> {
+    let alias = find_organization_alias(entry, client, text)?;
+    Slug::parse(alias).ok().map(OrganizationRef::Slug)
 }
 
 /// The names in `scope`, each once.

@@ -30,7 +30,9 @@ pub(super) fn source_value(
         ClaimSource::Organization(field) => rights.organization.as_ref().map(|claims| claims.value(*field)),
         ClaimSource::OrganizationDisplayName => Some(json!(stored_organization(rights)?.name)),
         ClaimSource::OrganizationCustom(name) => custom_value(stored_organization(rights)?, name),
-        ClaimSource::Keycloak(claim) => Some(keycloak_claim(*claim, &rights.roles, &client.client_id)),
+        ClaimSource::Keycloak(claim) => {
+            keycloak_claim(*claim, &rights.roles, stored_organization(rights), &client.client_id)
+        }
     }
 }
 

@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 
 use crate::access::ADA;
 use crate::access::forward_auth::SITE;
-use crate::oauth::{ASK, with};
+use crate::oauth::{ASK, sent, value, with};
 use crate::world::{World, payload, text_of};
 
 /// Ada is a member of `globex` and `initech`. Returns her id and her browser session.
@@ -69,6 +69,37 @@ async fn the_plan_and_the_name_of_an_organization_reach_the_application() {
     world.put_client("acme", "app", json!({"proxy": proxy})).await;
     let preview = world.preview(&ada, "client_id=app&organization=globex").await;
     assert_eq!(preview["headers"]["X-Plan"], "pro", "{preview}");
+    world.end().await;
+}
+
+#[tokio::test]
+async fn keycloaks_scope_names_the_organization() {
+    let (world, _, cookie) = Box::pin(world_with_member()).await;
+    let custom = json!({"custom": {"keycloak_alias": "Globex_Inc", "keycloak_id": "7"}});
+    assert_eq!(world.at_organizations("PATCH", "/globex", custom).await.status, 200);
+    world.add_scopes("acme", json!([{"name": "organization"}])).await;
+    let sources = json!({"organization": "keycloak.organization", "ids": "keycloak.organization_with_id"});
+    let client = json!({"keycloak_profile": true, "organizations": "optional", "scopes": ["openid", "organization"],
+        "claim_sources": {"organization": sources}});
+    world.put_client("acme", "app", client).await;
+
+    for scope in ["openid organization", "openid organization:*"] {
+        let response = world.authorize(&cookie, &with(&ASK, &[("scope", scope), ("prompt", "none")])).await;
+        assert_eq!(value(&sent(&response), "error"), Some("interaction_required"), "{scope}");
+    }
+    for (scope, aliases, id) in [
+        ("openid", Value::Null, None),
+        ("openid organization:initech", json!(["initech"]), None),
+        ("openid organization:globex", json!(["Globex_Inc"]), Some("7")),
+    ] {
+        let code = world.auth_code(&cookie, &with(&ASK, &[("scope", scope)])).await;
+        let tokens = refresh(&world, &world.redeem(&code, &[]).await.json(), &[]).await;
+        let [of_id_token, userinfo] = user_claims(&world, &tokens).await;
+        for claims in [of_id_token, userinfo, payload(&text_of(&tokens, "access_token"))] {
+            assert_eq!(claims["organization"], aliases, "{scope}");
+            assert_eq!(claims["ids"]["Globex_Inc"]["id"].as_str(), id, "{scope}");
+        }
+    }
     world.end().await;
 }
 

@@ -25,7 +25,7 @@ pub enum ClaimSource {
     Permissions,
     /// The attribute of this name.
     Custom(String),
-    /// Roles or groups in a shape that applications know from Keycloak.
+    /// Roles, groups or the organization in a shape that applications know from Keycloak.
     Keycloak(KeycloakClaim),
     /// A field of the account.
     User(UserField),
@@ -138,16 +138,22 @@ pub enum KeycloakClaim {
     GroupPaths,
     /// The last part of each path.
     GroupNames,
+    /// A list with the alias of the user's organization.
+    Organization,
+    /// An object with that organization's id under its alias.
+    OrganizationWithId,
 }
 
 impl KeycloakClaim {
-    const ALL: [Self; 6] = [
+    const ALL: [Self; 8] = [
         Self::RealmAccess,
         Self::ResourceAccess,
         Self::RealmRoles,
         Self::ClientRoles,
         Self::GroupPaths,
         Self::GroupNames,
+        Self::Organization,
+        Self::OrganizationWithId,
     ];
 
     const fn source_name(self) -> &'static str {
@@ -158,6 +164,8 @@ impl KeycloakClaim {
             Self::ClientRoles => "keycloak.client_roles",
             Self::GroupPaths => "keycloak.group_paths",
             Self::GroupNames => "keycloak.group_names",
+            Self::Organization => "keycloak.organization",
+            Self::OrganizationWithId => "keycloak.organization_with_id",
         }
     }
 }
@@ -252,7 +260,12 @@ const OWN_CLAIMS: &str = "urn:hellojohn:";
 impl ClaimSource {
     /// Whether the claim is made of the names of roles or groups.
     pub fn names_roles(&self) -> bool {
-        matches!(self, Self::Roles | Self::Groups | Self::Keycloak(_))
+        matches!(self, Self::Roles | Self::Groups | Self::Keycloak(_)) && !self.is_keycloak_organization()
+    }
+
+    /// Whether the claim has the user's organization in one of Keycloak's shapes.
+    pub fn is_keycloak_organization(&self) -> bool {
+        matches!(self, Self::Keycloak(KeycloakClaim::Organization | KeycloakClaim::OrganizationWithId))
     }
 
     /// The value of a source that needs no account. `holds` says whether the token's subject has a role.
@@ -370,18 +383,22 @@ impl MemberValue for ClaimSource {
     fn patch_format(source: &Self) -> u16 {
         match source {
             Self::Roles | Self::Permissions | Self::Custom(_) => APPLICATIONS_FORMAT,
+            Self::OrganizationDisplayName
+            | Self::OrganizationCustom(_)
+            | Self::Keycloak(KeycloakClaim::Organization | KeycloakClaim::OrganizationWithId) => {
+                PRODUCTS_FORMAT
+            }
             Self::Groups | Self::Keycloak(_) => ACCESS_FORMAT,
             Self::User(_) | Self::Text(_) | Self::Json(_) | Self::ByRole(_) | Self::Organization(_) => {
                 CLAIMS_FORMAT
             }
-            Self::OrganizationDisplayName | Self::OrganizationCustom(_) => PRODUCTS_FORMAT,
         }
     }
 
     fn check(&self, (): (), _: &str, _: &mut DocumentErrors) {}
 
     fn schema((): (), _: SchemaSide, _: &mut Schemas) -> Value {
-        let pattern = r"^(roles|groups|permissions|keycloak\.(realm_access|resource_access|realm_roles|client_roles|group_paths|group_names)|custom\..+|id|email|email_verified|username|name|given_name|family_name|org_(id|name|roles|permissions|display_name|custom\..+)|text:.*|json:.+|by_role:.+)$";
+        let pattern = r"^(roles|groups|permissions|keycloak\.(realm_access|resource_access|realm_roles|client_roles|group_paths|group_names|organization|organization_with_id)|custom\..+|id|email|email_verified|username|name|given_name|family_name|org_(id|name|roles|permissions|display_name|custom\..+)|text:.*|json:.+|by_role:.+)$";
         json!({"type": "string", "pattern": pattern, "example": "roles"})
     }
 }
@@ -403,9 +420,7 @@ pub(super) fn check_claims(
         let lower = claim.to_ascii_lowercase();
         let is_reserved = |reserved: &[&str]| reserved.contains(&lower.as_str());
         let may_be_no_list = match source {
-            ClaimSource::Keycloak(shape) => {
-                matches!(shape, KeycloakClaim::RealmAccess | KeycloakClaim::ResourceAccess)
-            }
+            ClaimSource::Keycloak(KeycloakClaim::RealmAccess | KeycloakClaim::ResourceAccess) => true,
             source => !source.names_roles() && *source != ClaimSource::Permissions,
         };
         let keeps_its_meaning = matches!(source, ClaimSource::User(field) if field.standard_claim() == claim);
@@ -499,7 +514,8 @@ mod tests {
     #[test]
     fn keycloaks_shapes_need_the_format_that_knows_them() {
         for source in KeycloakClaim::ALL.map(ClaimSource::Keycloak) {
-            assert_eq!(ClaimSource::patch_format(&source), ACCESS_FORMAT);
+            let format = if source.names_roles() { ACCESS_FORMAT } else { PRODUCTS_FORMAT };
+            assert_eq!(ClaimSource::patch_format(&source), format);
             assert_eq!(ClaimSource::parse(&String::from(source.clone())), Ok(source));
         }
     }
@@ -515,5 +531,6 @@ mod tests {
         }
         assert!(codes("roles", ClaimSource::Permissions).is_empty());
         assert_eq!(codes("roles", custom()), ["reserved_claim"]);
+        assert_eq!(codes("roles", ClaimSource::Keycloak(KeycloakClaim::Organization)), ["reserved_claim"]);
     }
 }

@@ -67,10 +67,13 @@ impl<'a> RealmConversion<'a> {
         self.convert_audiences(client, &always.audiences, &audiences_on_request, document);
         document["scopes"] = json!(scopes);
         document["default_scopes"] = json!(default_scopes);
-        let gets_groups =
-            by_scope.values().chain([&always.claims]).flat_map(BTreeMap::values).any(|source| {
-                matches!(source, ClaimSource::Keycloak(KeycloakClaim::GroupPaths | KeycloakClaim::GroupNames))
-            });
+        let sources = || by_scope.values().chain([&always.claims]).flat_map(BTreeMap::values);
+        let gets_groups = sources().any(|source| {
+            matches!(source, ClaimSource::Keycloak(KeycloakClaim::GroupPaths | KeycloakClaim::GroupNames))
+        });
+        if sources().any(ClaimSource::is_keycloak_organization) && logs_users_in(client) {
+            document["organizations"] = json!("optional");
+        }
         self.limit_visible_roles(client, gets_groups, &always.renamed_roles, document);
         if !always.claims.is_empty() {
             document["claims"] = json!(always.claims);
@@ -87,10 +90,11 @@ impl<'a> RealmConversion<'a> {
         if COMMON_SCOPES.contains(&name) {
             return true;
         }
+        let is_in_use = name == "organization" && is_on(&self.realm["organizationsEnabled"]);
         if ScopeName::parse(name).is_err()
             || name.starts_with("sys:")
             || RESERVED_SCOPES.contains(&name)
-            || RARE_SCOPES.contains(&name)
+            || RARE_SCOPES.contains(&name) && !is_in_use
         {
             self.note(
                 name,

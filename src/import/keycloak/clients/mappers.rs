@@ -7,7 +7,7 @@ use hellojohn_control::documents::{
 };
 use serde_json::{Value, json};
 
-use crate::keycloak::export::{entries, is_on, list, some_text, text, texts};
+use crate::keycloak::export::{entries, is_on, is_on_or_absent, list, some_text, text, texts};
 use crate::keycloak::{RealmConversion, check_client};
 
 /// The claims of the scope `profile` that come from attributes, each with its usual attribute (OpenID Connect Core §5.4).
@@ -26,6 +26,7 @@ const OWN_PROFILE_CLAIMS: [&str; 3] = ["locale", "nickname", "updated_at"];
 const PROTOCOL_MAPPERS: [&str; 3] = ["oidc-sub-mapper", "oidc-acr-mapper", "oidc-allowed-origins-mapper"];
 pub(super) const ATTRIBUTE_MAPPER: &str = "oidc-usermodel-attribute-mapper";
 pub(super) const PROPERTY_MAPPER: &str = "oidc-usermodel-property-mapper";
+const ORGANIZATION_MAPPER: &str = "oidc-organization-membership-mapper";
 const IN_ACCESS_TOKEN: &str = "access.token.claim";
 
 /// What the mappers of a client or of its scopes add to tokens.
@@ -100,6 +101,7 @@ impl<'a> RealmConversion<'a> {
                     mapped.renamed_roles.extend(self.roles.given_by(config));
                     false
                 }
+                ORGANIZATION_MAPPER if !is_on(&self.realm["organizationsEnabled"]) => false,
                 "oidc-audience-resolve-mapper" => {
                     self.note_resolved_audiences(client);
                     true
@@ -237,6 +239,7 @@ pub(super) fn source_of(kind: &str, config: &Value, is_for_own_roles: bool) -> O
         "oidc-usermodel-realm-role-mapper" => KeycloakClaim::RealmRoles,
         "oidc-usermodel-client-role-mapper" if is_for_own_roles => KeycloakClaim::ClientRoles,
         "oidc-group-membership-mapper" => return Some(group_source(config)),
+        ORGANIZATION_MAPPER => find_organization_shape(config)?,
         "oidc-hardcoded-claim-mapper" => {
             return fixed_source(&ValueShape::of(config).convert_text(some_text(&config["claim.value"])?)?);
         }
@@ -247,6 +250,15 @@ pub(super) fn source_of(kind: &str, config: &Value, is_for_own_roles: bool) -> O
         _ => return None,
     };
     Some(ClaimSource::Keycloak(shape))
+}
+
+/// `None` for a single text, and for an object with the organization's attributes.
+fn find_organization_shape(config: &Value) -> Option<KeycloakClaim> {
+    if !is_on_or_absent(&config["multivalued"]) || is_on(&config["addOrganizationAttributes"]) {
+        return None;
+    }
+    let is_object = is_on(&config["addOrganizationId"]) || config["jsonType.label"] == "JSON";
+    Some(if is_object { KeycloakClaim::OrganizationWithId } else { KeycloakClaim::Organization })
 }
 
 pub(super) fn group_source(config: &Value) -> ClaimSource {

@@ -141,7 +141,9 @@ impl AuthorizationRequest {
                 hint.map(|(user, _)| user),
                 asked.sub.as_deref(),
             )?,
-            organization: parse_organization(params, client)?,
+            organization: parse_organization(params, client)?.or_else(|| {
+                scope::find_organization_in_scope(&tenant_client.entry, client, params.get("scope")?)
+            }),
             hinted_organization: hint.and_then(|(_, organization)| organization),
         })
     }

@@ -81,7 +81,7 @@ fn groups_and_access_wait_for_the_format() {
 #[test]
 fn the_fields_of_an_organization_as_sources_wait_for_their_format() {
     let mut old = raised(&[CLAIMS_FORMAT]);
-    for source in ["org_display_name", "org_custom.plan"] {
+    for source in ["org_display_name", "org_custom.plan", "keycloak.organization"] {
         for patch in [
             json!({"claims": {"plan": source}}),
             json!({"claim_sources": {"openid": {"plan": source}}}),
