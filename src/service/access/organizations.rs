@@ -11,6 +11,7 @@ use hellojohn_control::documents::{
 use hellojohn_control::{Slug, TenantEntry};
 use hellojohn_domain::accounts::user::UserId;
 use hellojohn_domain::login::first_factor::FirstFactor;
+use hellojohn_domain::oauth::consent::{ACCOUNT_SCOPE, MANAGE_ORGANIZATION_SCOPE};
 use hellojohn_domain::organizations::{
     Organization, OrganizationChoice, OrganizationId, OrganizationMembership, OrganizationRef,
 };
@@ -95,6 +96,8 @@ fn omits_organization_scope(client: &Client, grant: &Grant) -> bool {
     let scopes = || client.claim_sources.iter().filter(|(_, sources)| has_claim(sources));
     client.keycloak_profile
         && client.organizations == ClientOrganizations::Optional
+        // Only its organization confines a third party with `account`, and the other scope gives no right without one.
+        && !grant.scope().iter().any(|scope| [ACCOUNT_SCOPE, MANAGE_ORGANIZATION_SCOPE].contains(&scope.as_str()))
         // The page that sets up MFA asks without scopes, and must find the organization's rule.
         && (grant.is_predicted() || !grant.scope().is_empty())
         && !has_claim(&client.claims)

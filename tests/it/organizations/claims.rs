@@ -77,13 +77,13 @@ async fn keycloaks_scope_names_the_organization() {
     let (world, _, cookie) = Box::pin(world_with_member()).await;
     let custom = json!({"custom": {"keycloak_alias": "Globex_Inc", "keycloak_id": "7"}});
     assert_eq!(world.at_organizations("PATCH", "/globex", custom).await.status, 200);
-    world.add_scopes("acme", json!([{"name": "organization"}])).await;
+    world.add_scopes("acme", json!([{"name": "organization"}, {"name": "account"}])).await;
     let sources = json!({"organization": "keycloak.organization", "ids": "keycloak.organization_with_id"});
-    let client = json!({"keycloak_profile": true, "organizations": "optional", "scopes": ["openid", "organization"],
-        "claim_sources": {"organization": sources}});
+    let client = json!({"keycloak_profile": true, "organizations": "optional",
+        "scopes": ["openid", "organization", "account"], "claim_sources": {"organization": sources}});
     world.put_client("acme", "app", client).await;
 
-    for scope in ["openid organization", "openid organization:*"] {
+    for scope in ["openid organization", "openid organization:*", "openid account"] {
         let response = world.authorize(&cookie, &with(&ASK, &[("scope", scope), ("prompt", "none")])).await;
         assert_eq!(value(&sent(&response), "error"), Some("interaction_required"), "{scope}");
     }
