@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 use crate::access::ADA;
 use crate::access::forward_auth::SITE;
 use crate::oauth::{ASK, sent, value, with};
-use crate::world::{World, payload, text_of};
+use crate::world::{PASSWORD, World, payload, text_of};
 
 /// Ada is a member of `globex` and `initech`. Returns her id and her browser session.
 async fn world_with_member() -> (World, String, String) {
@@ -100,6 +100,18 @@ async fn keycloaks_scope_names_the_organization() {
             assert_eq!(claims["ids"]["Globex_Inc"]["id"].as_str(), id, "{scope}");
         }
     }
+
+    world.put_client("acme", "app", json!({"exceptions": {"password_grant": true}})).await;
+    let login = [
+        ("grant_type", "password"),
+        ("client_id", "app"),
+        ("username", ADA),
+        ("password", PASSWORD),
+        ("scope", "openid organization:initech"),
+    ];
+    let granted = world.form("/t/acme/oauth2/token", &[], &login).await;
+    assert_eq!(granted.status, 200, "{}", granted.text());
+    assert_eq!(payload(&text_of(&granted.json(), "access_token"))["organization"], json!(["initech"]));
     world.end().await;
 }
 

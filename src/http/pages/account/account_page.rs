@@ -9,7 +9,8 @@ use hellojohn_crypto::opaque_token::OpaqueToken;
 use hellojohn_crypto::secret::SecretString;
 use hellojohn_domain::factors::mfa::LOA_TWO;
 use hellojohn_domain::login::return_to::ReturnTo;
-use hellojohn_service::oauth::{PageTenant, Params};
+use hellojohn_domain::organizations::OrganizationRef;
+use hellojohn_service::oauth::{PageTenant, Params, find_organization_in_scope};
 use hellojohn_service::sessions::BrowserUser;
 use hellojohn_service::{Code, Error, Principal, Result};
 use hellojohn_texts::text;
@@ -123,6 +124,12 @@ impl FromRequestParts<AppState> for AccountPage {
 }
 
 impl AccountPage {
+    /// The organization that the waiting authorization request names by Keycloak's scope.
+    pub(super) fn organization_in_scope(&self) -> Option<OrganizationRef> {
+        let scope = self.request.return_to.as_ref()?.authorization_parameter("scope")?;
+        find_organization_in_scope(self.tenant.entry(), self.tenant.client()?, &scope)
+    }
+
     /// The user as a principal, for the services.
     pub(super) fn principal(&self) -> Principal {
         self.login.principal()

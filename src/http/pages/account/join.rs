@@ -111,8 +111,8 @@ fn form_error(error: &Error) -> Option<FormError> {
 
 /// No other organization would satisfy an application that names one.
 fn named_organization(page: &AccountPage) -> Option<OrganizationRef> {
-    let named = page.request.return_to.as_ref()?.authorization_parameter("organization")?;
-    OrganizationRef::parse(&named).ok()
+    let named = page.request.return_to.as_ref()?.authorization_parameter("organization");
+    named.and_then(|named| OrganizationRef::parse(&named).ok()).or_else(|| page.organization_in_scope())
 }
 
 /// The user's suspended and disabled organizations that the request can mean, for `inactive_organizations.html`.

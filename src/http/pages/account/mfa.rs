@@ -8,7 +8,7 @@ use axum::response::Response;
 use hellojohn_crypto::webauthn::PasskeyAnswer;
 use hellojohn_domain::factors::mfa::TotpCode;
 use hellojohn_service::audit::Requester;
-use hellojohn_service::oauth::{Params, find_organization_in_scope};
+use hellojohn_service::oauth::Params;
 use hellojohn_service::own_account::{MfaSetupGoal, MfaSetupStep, OwnAccountService};
 use hellojohn_service::{Code, Result};
 use minijinja::{Value, context};
@@ -67,16 +67,9 @@ fn next_url(AccountPage { request, tenant, .. }: &AccountPage) -> String {
 
 fn goal_of(page: &AccountPage) -> MfaSetupGoal<'_> {
     let resources = page.request.return_to.as_ref().map(|to| to.requested_resources(page.tenant.client()));
-    let organization = page.request.return_to.as_ref().and_then(|to| {
-        let in_scope = || {
-            find_organization_in_scope(
-                page.tenant.entry(),
-                page.tenant.client()?,
-                &to.authorization_parameter("scope")?,
-            )
-        };
-        to.requested_organization(page.login.user.id).or_else(in_scope)
-    });
+    let organization =
+        page.request.return_to.as_ref().and_then(|to| to.requested_organization(page.login.user.id));
+    let organization = organization.or_else(|| page.organization_in_scope());
     // A request that only prefers MFA comes here when a rule demands it too.
     let demands_mfa = page.request.two_factors && page.request.return_to.is_some();
     MfaSetupGoal {

@@ -1,8 +1,8 @@
 //! Parses an authorization request (RFC 6749 §4.1.1, RFC 7636 §4.3, OpenID Connect Core §3.1.2.1). The client and
 //! its redirect URI are checked before, so every error goes to the client.
 
-use hellojohn_control::ScopeName;
 use hellojohn_control::documents::{Client, ClientOrganizations, ClientType, GrantType};
+use hellojohn_control::{ScopeName, TenantEntry};
 use hellojohn_crypto::jwt::is_dpop_thumbprint;
 use hellojohn_crypto::pkce::CodeChallenge;
 use hellojohn_domain::accounts::user::UserId;
@@ -141,12 +141,20 @@ impl AuthorizationRequest {
                 hint.map(|(user, _)| user),
                 asked.sub.as_deref(),
             )?,
-            organization: parse_organization(params, client)?.or_else(|| {
-                scope::find_organization_in_scope(&tenant_client.entry, client, params.get("scope")?)
-            }),
+            organization: parse_login_organization(params, &tenant_client.entry, client)?,
             hinted_organization: hint.and_then(|(_, organization)| organization),
         })
     }
+}
+
+/// The organization that a new login names, by the parameter or by Keycloak's scope.
+pub(crate) fn parse_login_organization(
+    params: &Params,
+    entry: &TenantEntry,
+    client: &Client,
+) -> Result<Option<OrganizationRef>> {
+    let in_scope = || scope::find_organization_in_scope(entry, client, params.get("scope")?);
+    Ok(parse_organization(params, client)?.or_else(in_scope))
 }
 
 /// The parameter `organization`. A client without organizations ignores it.

@@ -7,7 +7,7 @@ use hellojohn_domain::oauth::consent::is_privileged_scope;
 
 use crate::audit::Requester;
 use crate::login::{Credentials, LoginOutcome};
-use crate::oauth::authorize::request::{missing_parameter, parse_organization};
+use crate::oauth::authorize::request::{missing_parameter, parse_login_organization};
 use crate::oauth::{OAuthService, Params, TenantHint, scope};
 use crate::request::login_target::{LoginTarget, RequestedTokens, TenantClient};
 use crate::sessions::NewSession;
@@ -74,7 +74,8 @@ fn parse_requested_tokens(
     let resources = scope::parse_resources(params, entry, client)?;
     let mut scope = scope::check_scope(entry, client, wanted, &resources)?;
     scope.retain(|name| !is_privileged_scope(name.as_str()));
-    Ok(RequestedTokens::PasswordGrant { scope, resources, organization: parse_organization(params, client)? })
+    let organization = parse_login_organization(params, entry, client)?;
+    Ok(RequestedTokens::PasswordGrant { scope, resources, organization })
 }
 
 /// RFC 6749 §5.2 has one error for every refusal of the user. Its description says what to do.
