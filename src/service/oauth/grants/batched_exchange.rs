@@ -50,7 +50,7 @@ impl OAuthService {
         let Some(facts) = AccountFacts::known(&request, roles.clone()) else { return Ok(None) };
         let Ok(allowed) = self.0.access.check_without_log(request, &facts) else { return Ok(None) };
         let granted = CodeGrant { grant: allowed.grant, browser_session };
-        let opening = granted.into_family(&read.code, params, CodeRedemption::Real);
+        let opening = granted.into_family(&read.code, client, params, CodeRedemption::Real);
         let issued =
             sessions.issue_unstored_family(tenant_client, (&read.user, roles.as_ref()), opening, now)?;
         let Some((family, token, tokens)) = issued else { return Ok(None) };

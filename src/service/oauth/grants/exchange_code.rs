@@ -42,6 +42,7 @@ impl CodeGrant {
     pub(super) fn into_family(
         self,
         code: &AuthorizationCode,
+        client: &Client,
         params: &Params,
         redemption: CodeRedemption,
     ) -> NewTokenFamily {
@@ -50,7 +51,7 @@ impl CodeGrant {
             user_agent: None,
             kind: FamilyGrant::AuthorizationCode,
             browser_session: self.browser_session,
-            target: params.resources().map(str::to_owned).collect(),
+            target: params.resources_of(client).map(str::to_owned).collect(),
             nonce: code.nonce.clone(),
             is_for_client: redemption == CodeRedemption::Real,
         }
@@ -145,7 +146,7 @@ impl OAuthService {
                     return Err(invalid_code(why));
                 }
             };
-        let opening = standing.into_family(code, params, redemption);
+        let opening = standing.into_family(code, client, params, redemption);
         let (family, set) = self
             .0
             .sessions

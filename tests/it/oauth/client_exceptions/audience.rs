@@ -54,6 +54,17 @@ async fn audience_names_an_api_only_with_its_exception() {
 }
 
 #[tokio::test]
+async fn audience_chooses_among_the_apis_of_a_code() {
+    let world = World::with_apps().await;
+    let cookie = world.log_in_browser(ANN).await;
+    let patch = json!({"resources": [API, OTHER_API], "exceptions": {"audience_parameter": true}});
+    world.put_client("acme", "app", patch).await;
+    let code = world.auth_code(&cookie, &with(&ASK, &[("audience", API), ("resource", OTHER_API)])).await;
+    assert_eq!(audience_of(&world.redeem(&code, &[("audience", API)]).await), API);
+    world.end().await;
+}
+
+#[tokio::test]
 async fn a_device_names_its_api_by_audience() {
     let world = World::with_apps().await;
     let patch = json!({"grant_types": ["device_code", "refresh_token"], "resources": [API],
