@@ -114,6 +114,7 @@ fn a_provider_stays_with_the_tenant_if_its_users_would_lose_something() {
     for (mut changes, words) in [
         (json!({"/organizations/0/domains": []}), "have no domain"),
         (json!({"/users/1/email": "hank@else.example"}), "outside their domains"),
+        (json!({"/organizations/0/members": []}), "are no members"),
         (json!({"/identityProviderMappers": [mapper]}), "give roles"),
         (json!({"/resetPasswordAllowed": false, "/users/0": with_password}), "would lock out"),
     ] {

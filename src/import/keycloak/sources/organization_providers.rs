@@ -1,7 +1,7 @@
 //! The identity providers of organizations.
 //!
 //! Here such a provider reaches only its domains, and gives no role of the tenant. One whose users would lose a login or a
-//! role by that stays a provider of the tenant.
+//! role by that, or gain a membership, stays a provider of the tenant.
 
 use std::collections::{BTreeSet, HashMap};
 
@@ -111,6 +111,9 @@ impl RealmConversion<'_> {
             Some("they have no domain")
         } else if !linked.is_subset(&in_domains) {
             Some("they have users outside their domains")
+        } else if !linked.is_subset(&members.iter().map(|(line, _)| *line).collect()) {
+            // Here each login at the provider makes a member, so a removed one would return.
+            Some("they have users who are no members")
         } else if entries(&provider["groupRoles"]).chain(entries(&provider["saml"]["groupRoles"])).count() > 0
         {
             Some("they give roles of the realm")
