@@ -163,6 +163,21 @@ async fn an_update_reopens_nothing() {
 }
 
 #[tokio::test]
+async fn an_update_keeps_the_last_role_that_demands_mfa() {
+    let world = World::new().await;
+    world.wait_for_newest_format().await;
+    let groups = json!({"payroll": {"roles": ["finance"]}});
+    world.set(json!({"groups": groups, "logins": {"twoFactorRoles": ["finance"]}})).await;
+    let ann = json!({"email": ANN, "roles": ["editor", "finance"]});
+    let bob = json!({"email": "bob@example.com", "roles": ["finance"], "totp_secret": "GEZDGNBVGY3TQOJQ"});
+    assert_eq!(update_as(&world, &world.root(), json!([ann, bob])).await, ["created", "created"]);
+    assert_eq!(update(&world, json!({"email": ANN, "groups": ["payroll"]})).await, "updated");
+    assert_eq!(update(&world, json!({"email": ANN})).await, "refused roles would_reopen");
+    assert_eq!(update(&world, with(&bob, &json!({"roles": []}))).await, "updated");
+    world.end().await;
+}
+
+#[tokio::test]
 async fn memberships_are_imported_updated_and_exported() {
     let (world, _) = world_with_organizations().await;
     let owner = json!({"organization": "globex", "roles": ["owner"]});

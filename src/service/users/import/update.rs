@@ -11,6 +11,7 @@ use hellojohn_control::{Slug, Timestamp};
 use hellojohn_domain::accounts::user::{PasswordHash, User, UserStatus};
 use hellojohn_domain::accounts::username::PREFERRED_USERNAME;
 use hellojohn_domain::organizations::{OrganizationId, OrganizationMembership};
+use hellojohn_domain::roles::held_roles::roles_that_give_any;
 use hellojohn_domain::roles::role::Role;
 use hellojohn_store::UnitOfWork;
 use serde::{Deserialize, Serialize};
@@ -183,6 +184,7 @@ impl UserService {
             return Err(refuse(DIFFERS, why));
         }
         check_reopens_nothing(user, &before, line)?;
+        check_keeps_mfa(tenant, &before, line)?;
         check_opens_no_setup_owner(work, by, tenant, user, self.0.clock.now()).await?;
         for OrganizationMembership { organization, member } in memberships {
             let kept = line.memberships.iter().find(|kept| kept.id == organization.id);
@@ -283,6 +285,23 @@ async fn update_memberships(
 fn new_password<'a>(before: &LineRecord, line: &'a AcceptedLine) -> Option<&'a PasswordHash> {
     let hash = line.arrival.user.password_hash.as_ref();
     hash.filter(|hash| !hash.is_hook_mark() && line.record.password != before.password)
+}
+
+/// For a user without a second factor, such as one in Keycloak's `_import/mfa`, only a role keeps the password from sufficing.
+fn check_keeps_mfa(tenant: &Tenant, before: &LineRecord, line: &AcceptedLine) -> Result<()> {
+    let listed = tenant.settings.logins.iter().flat_map(|logins| &logins.two_factor_roles);
+    let listed: Vec<&str> = listed.map(String::as_str).collect();
+    let demanding = roles_that_give_any(tenant, &listed);
+    let needs_mfa = |role: &&Role| demanding.contains(&role.as_str());
+    let has_factor = line.access.totp_secret.is_some() || !line.access.passkeys.is_empty();
+    if has_factor || line.record.roles.keys().any(|role| needs_mfa(&role)) {
+        return Ok(());
+    }
+    let Some(role) = before.roles.keys().find(needs_mfa) else { return Ok(()) };
+    let why = format!(
+        "without {role}, the user would need no second factor; keep it in the line, or edit the account instead"
+    );
+    Err(Error::invalid_field("roles", "would_reopen", why))
 }
 
 fn check_reopens_nothing(user: &User, before: &LineRecord, line: &AcceptedLine) -> Result<()> {
