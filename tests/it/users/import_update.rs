@@ -120,7 +120,9 @@ async fn an_update_leaves_alone_what_was_changed_or_made_here() {
     let change = json!({"current_password": PASSWORD, "new_password": "a password that was set here"});
     let changed = world.ask("POST", "/v1/me/password", &token, change).await;
     assert!(changed.status.is_success(), "{}", changed.text());
+    let blocked = with(&later, &json!({"status": "disabled"}));
     assert_eq!(update(&world, later).await, "refused  changed_here");
+    assert_eq!(update(&world, blocked).await, "refused  changed_here status block_not_applied");
 
     let id = world.session("acme", "bob@example.com").await.claims().sub;
     let bob = json!({"id": id, "email": "bob@example.com", "password_hash": BCRYPT});

@@ -28,7 +28,7 @@ use crate::audit::{AdminAction, Administrator};
 use crate::organizations::LastOwner;
 use crate::own_account::store_account;
 use crate::users::{ImportedAccess, UserService};
-use crate::{Error, Result};
+use crate::{Error, FieldError, Result};
 
 /// What a later line is compared with. Databases store it, so its form must not change.
 #[derive(Serialize, Deserialize)]
@@ -134,7 +134,11 @@ impl UserService {
     ) -> Result<ImportedLine> {
         let UpdateCandidate { line, user, .. } = candidate;
         Ok(match Box::pin(self.check_update(work, by, tenant, candidate)).await {
-            Err(error) => ImportedLine::Refused(vec![refusal_of(error)?]),
+            Err(error) => {
+                let mut reasons = vec![refusal_of(error)?];
+                reasons.extend(missed_block(user.status, line.arrival.user.status));
+                ImportedLine::Refused(reasons)
+            }
             Ok(None) => ImportedLine::Unchanged(user.id),
             Ok(Some(before)) => {
                 Box::pin(self.update_fields(work, tenant, candidate, &before)).await?;
@@ -279,6 +283,13 @@ async fn update_memberships(
         }
     }
     Ok(())
+}
+
+/// A further reason of a refused line. Without it, nobody finds the blocked users among those who were changed here.
+fn missed_block(present: UserStatus, wanted: UserStatus) -> Option<FieldError> {
+    let why = "the line blocks the user, and the account here stays as it is; disable the user yourself";
+    let is_missed = ![UserStatus::Active, present].contains(&wanted) && present != UserStatus::Disabled;
+    is_missed.then(|| FieldError::new("status", "block_not_applied", why))
 }
 
 /// The line's hash, unless the last line had the same one or it stands for the hook.
