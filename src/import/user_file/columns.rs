@@ -47,6 +47,9 @@ const MEMBERS: [(&str, &[&str]); 25] = [
     ("created_at", &["createdat", "createdtimestamp", "userregistered", "datejoined", "created"]),
 ];
 
+/// The only member whose column can be an attribute instead. As such, it must make nobody a member.
+const ORGANIZATIONS: &str = "organizations";
+
 /// Members that only an export of Firebase, Keycloak, Auth0, Clerk, Cognito, Supabase or WordPress has. A file of JSON without one is
 /// in our form, and goes to the server with only its expiries resolved.
 const MARKS: [&str; 15] = [
@@ -229,7 +232,7 @@ impl Columns {
         for (member, names) in MEMBERS {
             // Only a single file of CSV is known to have the chosen column. Elsewhere the usual names stand in for it.
             let is_chosen = (is_row && !self.is_joined && self.is_chosen(member)) || self.is_left_out(member);
-            if !is_chosen && !account.contains_key(member) {
+            if !is_chosen && !account.contains_key(member) && !self.is_kept_as_attribute(member, is_row) {
                 account.extend(cells.take(names).map(|value| (member.to_owned(), value)));
             }
         }
@@ -315,10 +318,19 @@ impl Columns {
         }
     }
 
+    fn is_kept_as_attribute(&self, member: &str, is_row: bool) -> bool {
+        let is_mapped = |choice: &ColumnChoice| {
+            choice.member.starts_with("custom.") && simplified(&choice.column) == member
+        };
+        member == ORGANIZATIONS
+            && (self.choices.iter().any(is_mapped) || (is_row && self.attribute_of(member).is_some()))
+    }
+
     /// A column with the name of a member is no attribute, because it may hold a password.
     fn attribute_of<'a>(&'a self, column: &'a str) -> Option<&'a str> {
         let prefixed = column.strip_prefix("custom.");
-        let name = prefixed.or_else(|| (!is_known_column(column)).then_some(column))?;
+        let is_free = !is_known_column(column) || simplified(column) == ORGANIZATIONS;
+        let name = prefixed.or_else(|| is_free.then_some(column))?;
         if self.attributes.contains_key(name) {
             return Some(name);
         }
@@ -561,6 +573,17 @@ mod tests {
             account(&["roles=", "groups=", "totp_secret="], keycloak(8)),
             json!({"email": "ann@example.com"})
         );
+    }
+
+    #[test]
+    fn an_attribute_named_organizations_gives_no_membership() {
+        let row = json!({"email": "ann@example.com", "Organizations": "globex"});
+        assert_eq!(account(&[], row.clone())["organizations"], "globex");
+        let kept = json!({"email": "ann@example.com", "custom": {"organizations": "globex"}});
+        assert_eq!(account(&["custom.organizations=Organizations"], row.clone()), kept);
+        let mut columns = Columns::new(Vec::new(), None, Timestamp::default());
+        columns.attributes.insert("organizations".to_owned(), AttributeKind::Text);
+        assert_eq!(columns.account_of(row, true).unwrap(), kept);
     }
 
     #[test]
