@@ -91,6 +91,6 @@ impl<'a> Jws<'a> {
 }
 
 /// Decodes base64url without padding. Accepts only the canonical text.
-fn decode(part: &str) -> Result<Vec<u8>, TokenError> {
+pub(super) fn decode(part: &str) -> Result<Vec<u8>, TokenError> {
     URL_SAFE_NO_PAD.decode(part).map_err(|_| TokenError::Malformed)
 }

@@ -12,6 +12,7 @@ mod id_claims;
 mod id_token_hint;
 mod jws;
 mod logout_claims;
+mod request_object;
 mod signature_cache;
 pub(crate) mod strict_json;
 mod verify;
@@ -28,6 +29,7 @@ pub use external_id_token::{ExpectedIdToken, ExternalTokenError, IssuerKeys, ver
 pub use id_claims::{IdClaims, at_hash};
 pub use id_token_hint::{IdTokenHint, parse_id_token_hint, verify_id_token_hint};
 pub use logout_claims::{LogoutClaims, logout_event};
+pub use request_object::ResponseParameters;
 pub(crate) use signature_cache::VALID_SIGNATURES;
 pub(crate) use verify::check_claims;
 pub use verify::{ExpectedClaims, TokenError, UnverifiedToken, keys_of};

@@ -3,6 +3,8 @@
 
 use std::time::Duration;
 
+use base64::Engine as _;
+use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use hellojohn_control::documents::Alg;
 use serde_json::{Value, json};
 
@@ -320,6 +322,32 @@ async fn every_standard_claim_can_be_provided() {
     let forwards = told("openid address email phone profile").await;
     assert_eq!(forwards.len(), 20);
     assert_eq!(told("profile phone email address openid").await, forwards);
+    suite.world.end().await;
+}
+
+/// oidcc-unsigned-request-object-supported-correctly-or-rejected-as-unsupported
+#[tokio::test]
+async fn a_request_object_is_refused_in_its_response_mode() {
+    let suite = ConformanceSuite::new().await;
+    let cookie = suite.world.log_in_browser("ann@example.com").await;
+    let ask = async |mode: &str, state: &str| {
+        let claims =
+            json!({"response_mode": mode, "state": "inner", "redirect_uri": "https://evil.example/"});
+        let object = format!("eyJhbGciOiJub25lIn0.{}.", URL_SAFE_NO_PAD.encode(claims.to_string()));
+        suite.world.authorize(&cookie, &with(&ASK, &[("request", object.as_str()), ("state", state)])).await
+    };
+    let posted = ask("form_post", "").await;
+    let page = posted.text();
+    assert_eq!(posted.status, 200, "{page}");
+    assert!(page.contains("name=\"error\" value=\"request_not_supported\""), "{page}");
+    assert!(page.contains("name=\"state\" value=\"inner\"") && !page.contains("evil.example"), "{page}");
+
+    // The client has not registered this mode.
+    let redirected = ask("fragment", "outer").await;
+    assert!(!redirected.header("location").unwrap().contains('#'));
+    let params = sent(&redirected);
+    assert_eq!(value(&params, "error"), Some("request_not_supported"));
+    assert_eq!(value(&params, "state"), Some("outer"));
     suite.world.end().await;
 }
 

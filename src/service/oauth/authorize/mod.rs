@@ -19,6 +19,7 @@ pub(super) mod request;
 use hellojohn_control::documents::{Client, ResponseMode};
 use hellojohn_control::{ClientId, Slug, Timestamp};
 use hellojohn_crypto::cookie_tokens::CookieTokens;
+use hellojohn_crypto::jwt::ResponseParameters;
 use hellojohn_crypto::opaque_token::{OpaqueToken, TokenKind};
 use hellojohn_crypto::secret::SecretString;
 use hellojohn_domain::accounts::user::User;
@@ -207,8 +208,10 @@ impl OAuthService {
                 return Err(explain_refused_redirect(&tenant_client.client, params.get("client_id"), error));
             }
         };
-        let mode =
-            params.get("response_mode").and_then(parse_response_mode).filter(|mode| modes.contains(mode));
+        // A request object is refused later. The client must be able to receive and recognise that error.
+        let in_object = params.get("request").and_then(ResponseParameters::read).unwrap_or_default();
+        let mode = params.get("response_mode").or(in_object.response_mode.as_deref());
+        let mode = mode.and_then(parse_response_mode).filter(|mode| modes.contains(mode));
         let client = &tenant_client.client;
         let pushed = self.verify_pushed(client, params)?;
         // We make the requests of devices, protected sites and trials ourselves.
@@ -226,7 +229,7 @@ impl OAuthService {
             tenant_client,
             redirect_uri,
             redirect_uri_sent: sent.is_some(),
-            state: params.get("state").map(str::to_owned),
+            state: params.get("state").map(str::to_owned).or(in_object.state),
         })
     }
 
