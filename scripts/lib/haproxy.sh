@@ -3,13 +3,14 @@
 
 haproxy_url() { node_url 0; }
 
-# The shipped file on loopback, without TLS. gRPC stays at the nodes, because its port is a setting.
+# The shipped file on loopback. gRPC stays at the nodes, because its port is a setting.
+# It has no TLS, unless HAPROXY_CERTIFICATE names a PEM file with a key for the public port.
 haproxy_config() {
-  local n moves=()
+  local n moves=() tls=${HAPROXY_CERTIFICATE:+ ssl crt \"$HAPROXY_CERTIFICATE\"}
   for n in "${HJ_NODES[@]}"; do
     moves+=(-e "s/192\.0\.2\.$n:8080/127.0.0.1:$((HJ_HTTP_BASE + n))/" -e "s/192\.0\.2\.$n:9080/127.0.0.1:$(console_port "$n")/")
   done
-  sed "${moves[@]}" -e "s/bind :443 .*/bind 127.0.0.1:$HJ_HTTP_BASE/" -e "s/bind :9443 .*/bind 127.0.0.1:$(console_port 0)/" \
+  sed "${moves[@]}" -e "s|bind :443 .*|bind 127.0.0.1:$HJ_HTTP_BASE$tls|" -e "s/bind :9443 .*/bind 127.0.0.1:$(console_port 0)/" \
     -e "s/abns@hellojohn-requests/&-$HJ_HTTP_BASE/" -e '/^ *#\|stats socket\|X-Forwarded-Proto\|use_backend grpc/d' \
     -e '/^  \(user\|group\) /d' -e '/^backend grpc/,/^$/d' "$HJ_ROOT/deployments/haproxy/haproxy.cfg"
 }

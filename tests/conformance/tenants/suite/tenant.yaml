@@ -1,0 +1,4 @@
+name: Conformance
+settings:
+  issuerMode: path
+  discoveryEndpoints: tenant
