@@ -41,3 +41,62 @@ build_keycloak() (
     rm "$archive" &&
     timeout 900 bin/kc.sh build --db postgres --health-enabled true
 )
+
+# keycloak_database NAME: makes a database in the PostgreSQL of pg_start, and exports the variables that lead Keycloak to it.
+keycloak_database() {
+  pg_as "$(pg_bin)/createdb" -h "$(pg_directory)/run" -p "$HJ_PG_PORT" -U postgres "$1"
+  KC_DB_PASSWORD=$(<"$HJ_HOME/postgres/password")
+  export KC_DB_URL=jdbc:postgresql://127.0.0.1:$HJ_PG_PORT/$1 KC_DB_USERNAME=postgres KC_DB_PASSWORD
+}
+
+# keycloak_start NAME PORT OPTION…: starts a server in production mode, with the administrator admin / admin. It takes the four
+# ports from PORT on loopback: HTTP, health, and two for a cluster, which needs `--cache ispn`. Options override its defaults.
+keycloak_start() {
+  local name=$1 port=$2
+  mkdir -p "$HJ_HOME/logs" "$HJ_HOME/run"
+  (
+    export KC_HTTP_ENABLED=true KC_HOSTNAME_STRICT=false KC_HTTP_HOST=127.0.0.1 KC_HTTP_PORT=$port KC_CACHE=local
+    export KC_HTTP_MANAGEMENT_HOST=127.0.0.1 KC_HTTP_MANAGEMENT_PORT=$((port + 1))
+    export KC_BOOTSTRAP_ADMIN_USERNAME=admin KC_BOOTSTRAP_ADMIN_PASSWORD=admin
+    export JAVA_OPTS_APPEND="-Djgroups.bind.address=127.0.0.1 -Djgroups.bind.port=$((port + 2)) -Djgroups.fd.port-offset=1 ${JAVA_OPTS_APPEND:-}"
+    # Descriptor 9 is the lock of this script.
+    exec "$KEYCLOAK_HOME/bin/kc.sh" start --optimized "${@:3}" >>"$HJ_HOME/logs/$name.log" 2>&1 </dev/null 9>&-
+  ) &
+  echo "$! $port" >"$HJ_HOME/run/$name.keycloak"
+  disown "$!"
+}
+
+# keycloak_wait_ready NAME: a first start creates the schema, which takes minutes on a busy machine.
+keycloak_wait_ready() {
+  local script port deadline=$((SECONDS + 600))
+  read -r script port <"$HJ_HOME/run/$1.keycloak"
+  until curl -sf -m 5 -o /dev/null "http://127.0.0.1:$((port + 1))/health/ready" &&
+    curl -sf -m 60 -o /dev/null "http://127.0.0.1:$port/realms/master"; do
+    if all_gone "$script" || ((SECONDS >= deadline)); then
+      tail -n 20 "$HJ_HOME/logs/$1.log" >&2
+      die "Keycloak ($1) did not get ready; the end of its log is above"
+    fi
+    sleep 0.2
+  done
+}
+
+# keycloak_pid NAME: the process of the JVM. It is a child of kc.sh, and names that in its arguments.
+keycloak_pid() {
+  local script
+  read -r script _ <"$HJ_HOME/run/$1.keycloak"
+  pgrep -P "$script" -f "kc.script.pid=$script "
+}
+
+# keycloak_stop NAME…: ends those that run, and kills what does not end.
+keycloak_stop() {
+  local name script pid pids=()
+  for name in "$@"; do
+    [[ -e $HJ_HOME/run/$name.keycloak ]] || continue
+    read -r script _ <"$HJ_HOME/run/$name.keycloak"
+    if pid=$(keycloak_pid "$name"); then pids+=("$pid"); elif grep -qs kc.sh "/proc/$script/cmdline"; then pids+=("$script"); fi
+    rm "$HJ_HOME/run/$name.keycloak"
+  done
+  ((${#pids[@]})) || return 0
+  kill -TERM "${pids[@]}" 2>/dev/null || true
+  wait_for 30 all_gone "${pids[@]}" || kill -KILL "${pids[@]}" 2>/dev/null || true
+}
