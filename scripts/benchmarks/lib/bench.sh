@@ -4,10 +4,7 @@
 # True when the run only shows that the benchmark works: the smallest sizes, any build, a busy machine.
 quick() { [[ ${HJ_BENCH_QUICK:-} == 1 ]]; }
 
-# headline LINE…: an item for the figures of the README, which scripts/bench collects.
-headline() { printf '  %s\n' "$@" | sed '1s/^ /-/' >>"${HJ_HEADLINES:-/dev/null}"; }
-
-# readme_section TITLE: the standard input becomes a section of the README, in place of a headline.
+# readme_section TITLE: the standard input becomes a section of the README.
 # It may show docs/NAME.svg, which the benchmark writes to HJ_PICTURE.
 readme_section() { printf '## %s\n\n%s\n' "$1" "$(cat)" >"${HJ_README_SECTION:-/dev/null}"; }
 
