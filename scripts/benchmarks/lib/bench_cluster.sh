@@ -29,8 +29,9 @@ bench_begin() {
   bench_reset
 }
 
+# bench_end [STATUS]
 bench_end() {
-  local status=$? pid
+  local status=${1:-$?} pid
   for pid in $(jobs -pr); do kill "$pid" 2>/dev/null || true; done
   cluster_stop
   if ((status == 0 || status == 3)); then cluster_wipe; else note "logs and data of the failed run are in $HJ_HOME"; fi

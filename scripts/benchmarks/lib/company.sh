@@ -7,6 +7,8 @@ company_users=10000
 if quick; then company_users=12; fi
 # The groups of user number n, for PostgreSQL.
 company_groups="ARRAY['staff', 'level' || n % 5, 'site' || n % 10, 'team' || n % 50, 'project' || n % 100]"
+# All of their names, for jq.
+company_group_names='"staff", "level\(range(5))", "site\(range(10))", "team\(range(50))", "project\(range(100))"'
 company_password='correct horse battery staple'
 # The verifier and its challenge are from RFC 7636 appendix B.
 authorize_query='redirect_uri=https://app.example.com/callback&response_type=code&scope=openid+profile+email'
@@ -48,7 +50,7 @@ SQL
 # company_restrict CLIENT…: declares the groups, lets only `staff` use the clients, and switches events on.
 company_restrict() {
   local client
-  admin PUT '' "$(jq -nc '["staff", "level\(range(5))", "site\(range(10))", "team\(range(50))", "project\(range(100))"] |
+  admin PUT '' "$(jq -nc "[$company_group_names]"' |
     {settings: {groups: (map({(.): {}}) | add), events: {enabled: true}}}')" >/dev/null
   for client in "$@"; do admin PUT "/clients/$client" '{"access": {"allow": ["staff"]}}' >/dev/null; done
 }
@@ -74,8 +76,12 @@ SQL
 # company_log_in USERS CLIENT…: gives each user a browser session, and a consent and tokens at each client.
 company_log_in() {
   say "logging $1 users in"
-  python3 "$HJ_ROOT/scripts/benchmarks/lib/company.py" "$HJ_HOME" "$(node_url 1)" "$1" "$company_password" \
-    "$authorize_query" "$code_body" "${@:2}"
+  company_act "$HJ_HOME" "$(node_url 1)" "${OUR_PATHS[@]}" log-in "$@"
+}
+
+# company_act DIRECTORY URL AUTHORIZE TOKEN INTROSPECTION USERINFO COMMAND ARGUMENT…: a command of company.py.
+company_act() {
+  python3 "$HJ_ROOT/scripts/benchmarks/lib/company.py" "$1" "$2$3?$authorize_query" "$2$4" "$2$6" "$company_password" "$code_body" "${@:7}"
 }
 
 # basic DIRECTORY CLIENT: the header that authenticates the client.

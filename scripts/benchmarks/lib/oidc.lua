@@ -1,4 +1,4 @@
--- What wrk sends for the benchmarks oidc and release, and one JSON object of what came of it.
+-- What wrk sends for the benchmarks oidc, keycloak-server and release, and one JSON object of what came of it.
 --
 --   wrk … -s oidc.lua URL -- GET | POST BODY | BEARERS FILE | BODIES FILE PREFIX | REFRESH FILE THREADS |
 --     SIGN_ON FILE THREADS AUTHORIZE_URL BODY

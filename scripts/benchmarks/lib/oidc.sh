@@ -1,8 +1,8 @@
 # shellcheck shell=bash
-# What the benchmarks oidc and release share: nodes with the tenant `bench`, and the checks of a turn. Needs size.sh and bench.sh.
+# What the benchmarks oidc, keycloak-server and release share: nodes with the tenant `bench`, and the checks of a turn. Needs size.sh and bench.sh.
 
-connections=16
-if quick; then connections=2; fi
+connections=16 request_timeout=5s
+if quick; then connections=2 request_timeout=60s; fi
 
 # admin METHOD PATH BODY. It retries, because a busy machine causes refusals.
 admin() {
@@ -38,10 +38,20 @@ analyze() { pg_as "$(pg_bin)/vacuumdb" -h "$(pg_directory)/run" -p "$HJ_PG_PORT"
 
 # send_for SECONDS URL HEADER WHAT…: the load of oidc.lua; prints what came of it as JSON.
 send_for() {
-  local threads=1 patience=5s
+  local threads=1
   if [[ $4 == REFRESH || $4 == SIGN_ON ]]; then threads=$connections; fi
-  if quick; then patience=60s; fi
-  wrk -t "$threads" -c "$connections" -d "${1}s" --timeout "$patience" -s "$HJ_ROOT/scripts/benchmarks/lib/oidc.lua" -H "$3" "$2" -- "${@:4}" | tail -n 1
+  wrk -t "$threads" -c "$connections" -d "${1}s" --timeout "$request_timeout" -s "$HJ_ROOT/scripts/benchmarks/lib/oidc.lua" -H "$3" "$2" -- "${@:4}" | tail -n 1
+}
+
+# time_turn SERVER PID COMMAND…: adds to the command's JSON the seconds of processor time that the process and PostgreSQL took meanwhile.
+time_turn() {
+  local postgres before after turn
+  postgres=$(head -n 1 "$(pg_directory)/data/postmaster.pid")
+  before="[$(ticks "$2"), $(ticks "$postgres")]"
+  turn=$("${@:3}") || return
+  after="[$(ticks "$2"), $(ticks "$postgres")]"
+  jq -c --arg server "$1" --argjson before "$before" --argjson after "$after" \
+    '. + {$server, cpu: (($after[0] - $before[0]) / 100), postgres: (($after[1] - $before[1]) / 100)}' <<<"$turn"
 }
 
 # sample URL HEADER WHAT…: one answer to what oidc.lua sends.
