@@ -28,13 +28,13 @@ haproxy_stop() {
   wait_for 10 all_gone "$pid" || kill -KILL "$pid"
 }
 
-# Starts it, unless it runs with the present configuration.
+# Starts it, unless it runs with the present configuration. HAPROXY_CONFIG_COMMAND prints another one.
 haproxy_start() {
-  local config=$HJ_HOME/haproxy.cfg
-  if haproxy_pid >/dev/null && [[ $(haproxy_config) == "$(cat "$config")" ]]; then return 0; fi
+  local config=$HJ_HOME/haproxy.cfg print_config=${HAPROXY_CONFIG_COMMAND:-haproxy_config}
+  if haproxy_pid >/dev/null && [[ $("$print_config") == "$(cat "$config")" ]]; then return 0; fi
   haproxy_stop
   say "starting HAProxy"
-  haproxy_config >"$config"
+  "$print_config" >"$config"
   # -dR refuses a port that another HAProxy has. Without -n, its memory grows with the limit of open files.
   PATH=$PATH:/usr/sbin haproxy -D -dR -n 2000 -f "$config" -p "$HJ_HOME/run/haproxy.pid" </dev/null >&2 9>&- ||
     die "HAProxy did not start; its reason is above, and HJ_HTTP_BASE moves its ports"

@@ -146,6 +146,15 @@ patroni_request() { host_request "$1" $((HJ_DATABASE_BASE + 1)) "${@:2}"; }
 etcd_is_healthy() { host_request "$1" $((HJ_DATABASE_BASE + 2)) /health >/dev/null; }
 patroni_ctl() { pg_as env LC_ALL=C.UTF-8 timeout 120 "$(patroni_venv)/bin/patronictl" -c "$(host_directory 1)/patroni" "$@"; }
 
+# host_psql N ARGUMENT…: as the superuser.
+host_psql() {
+  local files
+  files=$(host_directory "$1")/patroni
+  PGPASSWORD=$(sed -n 's/^ *superuser: { password: "\(.*\)" }$/\1/p' "$files"/*.yml) PGSSLMODE=verify-ca \
+    PGSSLROOTCERT=$files/ca.pem PGSSLCERT=$files/cert.pem PGSSLKEY=$files/key.pem \
+    "$(pg_bin)/psql" -X -v ON_ERROR_STOP=1 -h "127.0.0.$1" -p "$HJ_DATABASE_BASE" -U postgres "${@:2}"
+}
+
 # Prints the number of the primary; false while there is none.
 patroni_primary() {
   local n pid

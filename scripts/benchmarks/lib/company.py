@@ -31,10 +31,16 @@ DIRECTORY = Path(sys.argv[1])
 AUTHORIZE_URL, TOKEN_URL, USERINFO_URL, PASSWORD, TOKEN_BODY, COMMAND, *ARGUMENTS = sys.argv[2:]
 FORM = {"Content-Type": "application/x-www-form-urlencoded"}
 of_thread = threading.local()
+# fault_client.py counts each 503 instead.
+retries = 30
 
 # One user's line of each file.
 Lines = dict[str, str]
 User = TypeVar("User")
+
+
+class ResponseError(Exception):
+    pass
 
 
 def send(url: str, headers: dict[str, str], body: str | None = None) -> tuple[http.client.HTTPMessage, str]:
@@ -43,22 +49,22 @@ def send(url: str, headers: dict[str, str], body: str | None = None) -> tuple[ht
     if not hasattr(of_thread, "connection"):
         of_thread.connection = http.client.HTTPConnection(parts.netloc, timeout=120)
     path = parts._replace(scheme="", netloc="").geturl()
-    for _ in range(30):
+    for attempt in range(retries + 1):
         of_thread.connection.request("POST" if body else "GET", path, body and body.encode(), headers)
         response = of_thread.connection.getresponse()
         text = response.read().decode()
-        if response.status != 503:
+        if response.status != 503 or attempt == retries:
             break
         time.sleep(1)
     if response.status >= 400:
-        sys.exit(f"{parts.path} got {response.status}: {text[:500]}")
+        raise ResponseError(f"{parts.path} got {response.status}: {text[:500]}")
     return response.headers, text
 
 
 def find(pattern: str, text: str) -> str:
     found = re.search(pattern, text)
     if not found:
-        sys.exit(f"no {pattern} in: {text[:500]}")
+        raise ResponseError(f"no {pattern} in: {text[:500]}")
     return found.group(1)
 
 
@@ -86,7 +92,7 @@ class Browser:
             url, form = urljoin(url, target), None
             if urlsplit(url).netloc != urlsplit(AUTHORIZE_URL).netloc:
                 return url, page
-        sys.exit(f"too many redirects, the last to {url}")
+        raise ResponseError(f"too many redirects, the last to {url}")
 
 
 @cache
@@ -160,19 +166,20 @@ def repeat_logins(seconds: int, users: list[str]) -> None:
     print(json.dumps({"answers": len(times), "seconds": time.monotonic() - began, **percentiles, "failed": 0}))
 
 
-match COMMAND, ARGUMENTS:
-    case "log-in", [count, *names]:
-        write_files(lambda number: log_in(number, names), range(int(count)))
-    case "log-in-by-page", [count]:
-        write_files(log_in_by_page, (f"user{number}" for number in range(int(count))))
-    case "renew", []:
-        grant = "grant_type=refresh_token&refresh_token="
-        write_files(lambda token: get_tokens("web", grant + token), read_lines("web.refresh"))
-    case "use", []:
-        write_files(lambda token: {"access": token}, read_lines("access"))
-    case "try", [name]:
-        print(log_in_by_page(name)["web.refresh"])
-    case "repeat", [length, *names]:
-        repeat_logins(int(length), names)
-    case _:
-        sys.exit(__doc__)
+if __name__ == "__main__":
+    match COMMAND, ARGUMENTS:
+        case "log-in", [count, *names]:
+            write_files(lambda number: log_in(number, names), range(int(count)))
+        case "log-in-by-page", [count]:
+            write_files(log_in_by_page, (f"user{number}" for number in range(int(count))))
+        case "renew", []:
+            grant = "grant_type=refresh_token&refresh_token="
+            write_files(lambda token: get_tokens("web", grant + token), read_lines("web.refresh"))
+        case "use", []:
+            write_files(lambda token: {"access": token}, read_lines("access"))
+        case "try", [name]:
+            print(log_in_by_page(name)["web.refresh"])
+        case "repeat", [length, *names]:
+            repeat_logins(int(length), names)
+        case _:
+            sys.exit(__doc__)

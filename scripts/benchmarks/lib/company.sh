@@ -79,9 +79,11 @@ company_log_in() {
   company_act "$HJ_HOME" "$(node_url 1)" "${OUR_PATHS[@]}" log-in "$@"
 }
 
-# company_act DIRECTORY URL AUTHORIZE TOKEN INTROSPECTION USERINFO COMMAND ARGUMENT…: a command of company.py.
+# company_act DIRECTORY URL AUTHORIZE TOKEN INTROSPECTION USERINFO COMMAND ARGUMENT…: a command of company.py, or of
+# the company_program that takes the same arguments.
 company_act() {
-  python3 "$HJ_ROOT/scripts/benchmarks/lib/company.py" "$1" "$2$3?$authorize_query" "$2$4" "$2$6" "$company_password" "$code_body" "${@:7}"
+  python3 -B "$HJ_ROOT/scripts/benchmarks/lib/${company_program:-company.py}" "$1" "$2$3?$authorize_query" "$2$4" "$2$6" \
+    "$company_password" "$code_body" "${@:7}"
 }
 
 # basic DIRECTORY CLIENT: the header that authenticates the client.

@@ -14,8 +14,12 @@ admin() {
 start_with_tenant() {
   local n
   cluster_certificates
-  pg_start
-  cluster_configure database
+  if [[ -e $HJ_HOME/patroni ]]; then
+    cluster_configure ha
+  else
+    pg_start
+    cluster_configure database
+  fi
   hj 1 migrate >/dev/null
   for n in "${HJ_NODES[@]}"; do
     # The rate limits stay on, but all requests come from one IP address. A write that timed out would lose a client's secret.
