@@ -58,8 +58,10 @@ keycloak_start() {
     export KC_HTTP_ENABLED=true KC_HOSTNAME_STRICT=false KC_HTTP_HOST=127.0.0.1 KC_HTTP_PORT=$port KC_CACHE=local
     export KC_HTTP_MANAGEMENT_HOST=127.0.0.1 KC_HTTP_MANAGEMENT_PORT=$((port + 1))
     export KC_BOOTSTRAP_ADMIN_USERNAME=admin KC_BOOTSTRAP_ADMIN_PASSWORD=admin
+    # The failure detector of JGroups reads only the second name, and would listen on all interfaces.
+    loopback='-Djgroups.bind.address=127.0.0.1 -Djgroups.bind_addr=127.0.0.1'
     # Descriptor 9 is the lock of this script.
-    JAVA_OPTS_APPEND="-Djgroups.bind.address=127.0.0.1 -Djgroups.bind.port=$((port + 2)) -Djgroups.fd.port-offset=1 ${JAVA_OPTS_APPEND:-}" \
+    JAVA_OPTS_APPEND="$loopback -Djgroups.bind.port=$((port + 2)) -Djgroups.fd.port-offset=1 ${JAVA_OPTS_APPEND:-}" \
       exec "$KEYCLOAK_HOME/bin/kc.sh" start --optimized "${@:3}" >>"$HJ_HOME/logs/$name.log" 2>&1 </dev/null 9>&-
   ) &
   echo "$! $port" >"$HJ_HOME/run/$name.keycloak"
