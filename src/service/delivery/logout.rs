@@ -13,6 +13,7 @@ use hellojohn_domain::accounts::user::UserId;
 use hellojohn_domain::sessions::refresh_token::FamilyId;
 use hellojohn_store::Database;
 use hellojohn_store::pg::delivery::outbox::{LogoutNotice, NotifiedClient, Taken};
+use uuid::Uuid;
 
 use super::outbox::{Failure, Lane, MessageSender, Outbox, Pace};
 use crate::tokens::TokenIssuer;
@@ -221,8 +222,13 @@ async fn drop_strangers(
 
 impl UserStores {
     /// Waits until clients were told that a session has ended, for 2 s at most: the browser should return to a client that
-    /// knows (RP-Initiated Logout §3).
-    pub(crate) async fn until_clients_know(&self, tenant: &Slug, sid: FamilyId) {
+    /// knows (RP-Initiated Logout §3). It does not wait for `delayed_client`.
+    pub(crate) async fn until_clients_know(
+        &self,
+        tenant: &Slug,
+        sid: FamilyId,
+        delayed_client: Option<Uuid>,
+    ) {
         let view = self.view();
         let database = view.tenant(tenant).map(|entry| self.database(&entry.tenant));
         let Some(Ok(database)) = database else { return };
@@ -230,7 +236,7 @@ impl UserStores {
             loop {
                 let sent = self.outbox_signals.logouts.sent.notified();
                 // If the database does not answer, there is nothing to wait for.
-                if !database.has_notices(tenant, sid).await.unwrap_or(false) {
+                if !database.has_notices(tenant, sid, delayed_client).await.unwrap_or(false) {
                     return;
                 }
                 let _elapsed = tokio::time::timeout(LOOK, sent).await;

@@ -16,6 +16,7 @@ use hellojohn_domain::accounts::user::{User, UserId};
 use hellojohn_domain::sessions::browser_session::BrowserSession;
 use hellojohn_domain::sessions::refresh_token::FamilyId;
 use hellojohn_tasks::TaskContext;
+use uuid::Uuid;
 
 use super::authorize::id_token_hint::{LogoutHint, read_logout_hint};
 use super::authorize::request::invalid_parameter;
@@ -95,7 +96,8 @@ impl OAuthService {
                 (Some(_), None) => false,
             };
         if certain {
-            self.0.sessions.end_browser_sessions(requester, &left).await?;
+            let delayed_client = hosted.as_ref().and_then(|hosted| find_keycloak_broker(hosted, params));
+            self.0.sessions.end_browser_sessions(requester, &left, delayed_client).await?;
             let ended_session = match (session, &hint) {
                 (Some(session), _) => Some((session.tenant, session.user_id, session.sid)),
                 (None, Some(hint)) => self.end_hinted_session(requester, hint).await?,
@@ -105,7 +107,7 @@ impl OAuthService {
             if let Some((tenant, user_id, sid)) = ended_session
                 && (asked.is_navigation || !sessions.is_empty())
             {
-                self.0.stores.until_clients_know(&tenant, sid).await;
+                self.0.stores.until_clients_know(&tenant, sid, delayed_client).await;
                 back = self.0.saml.after_logout(&tenant, user_id, sid, back).await?;
             }
             if ended
@@ -191,6 +193,14 @@ fn named_tenant_and_client(
         ));
     }
     Ok((tenant_hint, named.or_else(|| hint.map(|hint| hint.client_id.clone()))))
+}
+
+/// The client's id, if the browser returns to a Keycloak that uses us as its identity provider. Keycloak ends its session at
+/// that visit, and shows an error page if a logout token has ended it before.
+fn find_keycloak_broker(hosted: &PageTenant, params: &Params) -> Option<Uuid> {
+    let (client, uri) = hosted.client().zip(params.get("post_logout_redirect_uri"))?;
+    let is_broker = uri.contains("/broker/") && uri.ends_with("/endpoint/logout_response");
+    (is_broker && client.allows_post_logout_redirect_uri(uri)).then_some(client.id)
 }
 
 /// The address after the logout with the request's `state`, if the client has registered it (§3).

@@ -21,6 +21,7 @@ use hellojohn_domain::sessions::browser_session::BrowserSession;
 use hellojohn_domain::sessions::refresh_token::{FamilyId, RevocationReason, TokenHash};
 use hellojohn_store::UnitOfWork;
 use hellojohn_store::pg::sessions::browser_sessions::{SessionWithUser, UnlockedRoles};
+use uuid::Uuid;
 
 use crate::access::{
     AccessPoint, AccessRequest, AccountFacts, AllowedGrant, FactSource, Grant, GrantWidening,
@@ -36,6 +37,8 @@ use crate::{Code, Principal, Result};
 
 /// The last use of a session is updated at most once in this time (milliseconds), so that most reads need no write.
 const NOTED_EVERY_MILLIS: i64 = 60_000;
+/// How long a browser has to reach a client whose logout token waits for it.
+const LOGOUT_TOKEN_DELAY: Duration = Duration::from_secs(30);
 
 /// A new browser session.
 #[derive(Debug)]
@@ -194,11 +197,22 @@ impl Sessions {
     /// # Errors
     /// `storage_unavailable`: nothing was ended.
     pub async fn end_browser_session(&self, requester: &Requester, token: &OpaqueToken) -> Result<()> {
+        self.end_session_of_cookie(requester, token, None).await
+    }
+
+    async fn end_session_of_cookie(
+        &self,
+        requester: &Requester,
+        token: &OpaqueToken,
+        delayed_client: Option<Uuid>,
+    ) -> Result<()> {
         let Some((mut work, session)) = self.find_browser_session(token).await? else { return Ok(()) };
         // Locks the account first. A code of this session that is redeemed meanwhile either finishes before, or fails.
         work.users().find_for_update(session.user_id).await?;
         let event = logout_event(requester, &session.tenant, session.user_id, session.id);
-        self.end_locked_session(work, &event, (session.user_id, session.id, session.sid)).await.map(|_| ())
+        self.end_locked_session(work, &event, (session.user_id, session.id, session.sid), delayed_client)
+            .await
+            .map(|_| ())
     }
 
     /// Ends the one session that clients know by this `sid`: of a browser, as [`Self::end_browser_session`], or of
@@ -220,7 +234,7 @@ impl Sessions {
         work.users().find_for_update(user).await?;
         if let Some(id) = work.browser_sessions().id_of(user, sid).await? {
             let event = logout_event(requester, tenant, user, id);
-            return self.end_locked_session(work, &event, (user, id, sid)).await;
+            return self.end_locked_session(work, &event, (user, id, sid), None).await;
         }
         let family = work.refresh_tokens().find_family(sid).await?;
         let ended = if family.is_some_and(|family| family.user_id == user && family.is_live_at(now)) {
@@ -241,24 +255,34 @@ impl Sessions {
         mut work: UnitOfWork,
         event: &AccountEvent<'_>,
         (user, id, sid): (UserId, FamilyId, FamilyId),
+        delayed_client: Option<Uuid>,
     ) -> Result<bool> {
         let (now, reason) = (self.0.clock.now(), RevocationReason::Logout);
         work.refresh_tokens().revoke_of_browser_session(sid, now, reason).await?;
         let ended = work.browser_sessions().end(user, id, now, reason).await?;
         if ended {
+            if let Some(client) = delayed_client {
+                work.browser_sessions().delay_notice(sid, client, now.plus(LOGOUT_TOKEN_DELAY)).await?;
+            }
             self.0.stores.commit_with_audit(work, &[*event]).await?;
         }
         Ok(ended)
     }
 
-    /// Ends each session of a browser, even if ending another one fails.
+    /// Ends each session of a browser, even if ending another one fails. The logout token for `delayed_client` waits,
+    /// so that the browser reaches that client first.
     ///
     /// # Errors
     /// The first error of [`Self::end_browser_session`].
-    pub async fn end_browser_sessions(&self, requester: &Requester, sessions: &CookieTokens) -> Result<()> {
+    pub async fn end_browser_sessions(
+        &self,
+        requester: &Requester,
+        sessions: &CookieTokens,
+        delayed_client: Option<Uuid>,
+    ) -> Result<()> {
         let mut outcome = Ok(());
         for token in sessions.iter() {
-            outcome = outcome.and(self.end_browser_session(requester, token).await);
+            outcome = outcome.and(self.end_session_of_cookie(requester, token, delayed_client).await);
         }
         outcome
     }

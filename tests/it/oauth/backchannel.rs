@@ -555,6 +555,34 @@ async fn the_browser_returns_after_the_clients_were_told() {
     world.end().await;
 }
 
+/// Keycloak shows an error page if its logout token arrives before the browser.
+#[tokio::test]
+async fn only_a_keycloak_to_which_the_browser_returns_gets_its_logout_token_later() {
+    let world = World::with_listeners(Choice::default()).await;
+    let (keycloak, other) = (LogoutListener::start().await, LogoutListener::start().await);
+    let registered = "https://sso.example/realms/corp/broker/acme/endpoint/logout_response";
+    let unregistered = registered.replace("corp", "other");
+    world.put_listener("one", &keycloak.url()).await;
+    world.put_client("acme", "one", json!({"post_logout_redirect_uris": [registered]})).await;
+    world.put_listener("two", &other.url()).await;
+    for (uri, delayed) in [(unregistered.as_str(), 0), (registered, 1)] {
+        let cookie = world.log_in_browser(&format!("user{delayed}@example.com")).await;
+        let (id_token, _) = world.log_in_at(&cookie, "one", "openid").await;
+        world.log_in_at(&cookie, "two", "openid").await;
+        let path = format!("/oauth2/logout?id_token_hint={id_token}&post_logout_redirect_uri={uri}");
+        tokio::join!(world.follow(&cookie, &path), async {
+            until("the session ends", || async { world.count(WAITING).await == 2 }).await;
+            world.deliver_logouts().await;
+        });
+        assert_eq!((keycloak.tokens().len(), other.tokens().len()), (1 - delayed, 1), "{uri}");
+    }
+    // The browser may never get there.
+    world.clock.advance(Duration::from_secs(30));
+    world.deliver_logouts().await;
+    assert_eq!((keycloak.tokens().len(), world.count(WAITING).await), (1, 0));
+    world.end().await;
+}
+
 #[tokio::test]
 async fn a_tenants_own_database_causes_no_logout_in_another_tenant() {
     let (world, own) = (World::with_listeners(Choice::default()).await, TestDb::new().await);

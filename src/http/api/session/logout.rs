@@ -24,7 +24,7 @@ pub(super) async fn logout(
     // A tenant's domain cannot end the sessions of other tenants, so the cookie must keep them.
     let tenant_id = tenant_id.or_else(TaskContext::host_slug);
     let (left, kept) = rules.sessions_in(&headers).split_off(tenant_id.as_ref());
-    login_service.sessions().end_browser_sessions(&requester, &left).await?;
+    login_service.sessions().end_browser_sessions(&requester, &left, None).await?;
     let cookies = rules.after_logout(&headers, &kept)?.into_iter().map(|cookie| (header::SET_COOKIE, cookie));
     Ok((StatusCode::NO_CONTENT, AppendHeaders(cookies)).into_response())
 }

@@ -182,7 +182,8 @@ const GIVE_UP_NOTICE: &str = settle_notices!(has_failed: "true");
 /// Most rows that one statement deletes, well within its time-out.
 const PORTION: u32 = 10_000;
 
-const HAS_NOTICES: &str = "SELECT EXISTS (SELECT 1 FROM logout_outbox WHERE tenant = $1 AND session = $2)";
+const HAS_NOTICES: &str = "SELECT EXISTS (SELECT 1 FROM logout_outbox \
+    WHERE tenant = $1 AND session = $2 AND client_uuid IS DISTINCT FROM $3)";
 
 impl OutboxMessage for QueuedMail {
     type Recipients = Vec<String>;
@@ -393,9 +394,14 @@ impl Database {
         }
     }
 
-    /// Whether a client has still to be told that this session has ended.
-    pub async fn has_notices(&self, tenant: &Slug, session: FamilyId) -> Result<bool, StoreError> {
-        let query = sqlx::query_scalar(HAS_NOTICES).bind(tenant.as_str()).bind(session.0);
+    /// Whether a client other than `except` has still to be told that this session has ended.
+    pub async fn has_notices(
+        &self,
+        tenant: &Slug,
+        session: FamilyId,
+        except: Option<Uuid>,
+    ) -> Result<bool, StoreError> {
+        let query = sqlx::query_scalar(HAS_NOTICES).bind(tenant.as_str()).bind(session.0).bind(except);
         self.run("outbox.has_notices", async |connection| query.fetch_one(connection).await).await
     }
 }

@@ -110,6 +110,9 @@ const END_ONE: &str = concat!(
     and_notify_clients_of_browser!()
 );
 
+const DELAY_NOTICE: &str =
+    "UPDATE logout_outbox SET next_attempt_at = $4 WHERE tenant = $1 AND session = $2 AND client_uuid = $3";
+
 // All statements that end several sessions lock them by id, as for families, so that they cannot deadlock.
 macro_rules! end_several {
     ($now:literal, $reason:literal, $condition:literal) => {
@@ -238,6 +241,19 @@ impl BrowserSessions<'_> {
             .bind(id.0)
             .bind(client.to_string())
             .bind(organization.to_string());
+        call.run(query.execute(connection)).await?;
+        Ok(())
+    }
+
+    /// Lets the logout notice that this unit of work has queued for the client wait until `due`.
+    pub async fn delay_notice(
+        &mut self,
+        sid: FamilyId,
+        client: Uuid,
+        due: Timestamp,
+    ) -> Result<(), StoreError> {
+        let (connection, tenant, call) = self.0.call("browser_sessions.delay_notice")?;
+        let query = sqlx::query(DELAY_NOTICE).bind(tenant.as_str()).bind(sid.0).bind(client).bind(to_db(due));
         call.run(query.execute(connection)).await?;
         Ok(())
     }
