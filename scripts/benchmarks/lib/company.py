@@ -143,7 +143,8 @@ def read_lines(name: str) -> list[str]:
 
 
 def write_files(get_lines: Callable[[User], Lines], users: Iterable[User]) -> None:
-    with ThreadPoolExecutor(8) as pool:
+    # More threads would starve the JIT compiler of a new Keycloak.
+    with ThreadPoolExecutor(3 if COMMAND == "log-in-by-page" else 8) as pool:
         of_users = list(pool.map(lambda user: use(get_lines(user)), users))
     for name in of_users[0]:
         (DIRECTORY / name).write_text("".join(f"{lines[name]}\n" for lines in of_users))

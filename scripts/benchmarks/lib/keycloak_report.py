@@ -34,7 +34,8 @@ def divide(one: float, other: float) -> float:
 
 
 def turn_rate(turn: Result, with_postgres: bool = True) -> float:
-    return divide(turn["answers"], turn["cpu"] - turn["compiler"] + with_postgres * turn["postgres"])
+    """The requests under way at the end of a turn have taken time too. To leave them out would wrong the slower server."""
+    return divide(turn["answers"] + turn["unanswered"], turn["cpu"] - turn["compiler"] + with_postgres * turn["postgres"])
 
 
 def counted(table: str, what: str, server: str) -> list[Result]:

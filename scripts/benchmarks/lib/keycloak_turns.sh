@@ -52,13 +52,14 @@ keep_result() { jq -c . <<<"$1" | tee -a "$results" >&2; }
 
 # run_turn TABLE KIND SECONDS SERVER WHAT WORK: WORK is what an answer must show, as work_of prints it.
 run_turn() {
-  local table=$1 kind=$2 server=$4 what=$5 work=$6 pid rows turn found load=(request "$4" "$5" send_for "$3")
-  if [[ $what == 'password login' ]]; then load=(act "$server" repeat "$3" "${login_users[@]}"); fi
+  local table=$1 kind=$2 server=$4 what=$5 work=$6 pid rows turn found unanswered=$connections load=(request "$4" "$5" send_for "$3")
+  if [[ $what == 'password login' ]]; then load=(act "$server" repeat "$3" "${login_users[@]}") unanswered=0; fi
   pid=$(pid_of "$server") rows=$(count_audit_rows "$server")
   turn=$(time_turn "$server" "$pid" with_compiler_time "$pid" "${load[@]}") || die "$what: the turn of $server failed"
   rows=$(($(count_audit_rows "$server") - rows))
   keep_result "$(jq --arg table "$table" --arg kind "$kind" --arg what "$what" --argjson audit_rows "$rows" \
-    --argjson mib "$(memory_mib "$server" VmHWM)" '{$table, $kind, $what} + . + {$audit_rows, $mib}' <<<"$turn")"
+    --argjson unanswered "$unanswered" --argjson mib "$(memory_mib "$server" VmHWM)" \
+    '{$table, $kind, $what} + . + {$unanswered, $audit_rows, $mib}' <<<"$turn")"
   if [[ $kind == counted ]]; then check_plausible "$turn"; fi
   [[ -n $work ]] || return 0
   if [[ $table == defaults && $server == ours ]]; then work=${work/access:RS256/access:EdDSA}; fi
