@@ -90,6 +90,7 @@ def print_rates(table: str) -> None:
 def print_resources() -> None:
     figures = {
         "idle memory, MiB": starts("mib"),
+        "of that, pages of the program's files, MiB": starts("file_mib"),
         "most memory at equal work, MiB": peaks("equal"),
         "most memory in the turns with defaults, MiB": peaks("defaults"),
         "start until ready, s": starts("seconds"),

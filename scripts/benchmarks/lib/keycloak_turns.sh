@@ -4,7 +4,7 @@
 
 pid_of() { if [[ $1 == ours ]]; then node_pid 1; else keycloak_pid keycloak; fi; }
 
-# memory_mib SERVER VmRSS|VmHWM
+# memory_mib SERVER VmRSS|VmHWM|RssFile
 memory_mib() { awk -v name="$2:" '$1 == name {printf "%.0f", $2 / 1024}' "/proc/$(pid_of "$1")/status"; }
 
 # locate SERVER: sets PLACE to the directory of its credentials, its URL and its four paths.
