@@ -82,6 +82,11 @@ pub struct ImportBody {
     // Left out if false, so that version 0.3 accepts the request.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub update: bool,
+    /// With `update`: the fields that the imported files have, such as `roles` and `custom.plan`. An account is refused if it
+    /// would lose the value of another field. Without this list, an update removes all that an account of the request lacks.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(extend("items" = {"type": "string", "example": "roles"}))]
+    pub file_fields: Vec<String>,
 }
 
 // Only a schema. The handler reads each account field by field, to name all its faults and still accept the others.

@@ -142,7 +142,6 @@ impl Import {
             let (mut records, mut bytes) = open_users(first, columns)?;
             let mut report = ImportReport::new(self.report.as_deref(), &self.files)?;
             let mut sender = BulkClient::new(&self.connection, context).await?;
-            sender.updates_users = self.update;
             if records.is_csv() || !others.is_empty() {
                 match Box::pin(sender.get(&GetTenant::call(&self.tenant), context)).await {
                     // A join of JSON needs no right to read the tenant. The summary names the columns that are left out.
@@ -153,6 +152,10 @@ impl Import {
             if !others.is_empty() {
                 (records, report.places) = join_files(first, records, others)?;
                 bytes = None;
+            }
+            if self.update {
+                sender.updates_users = true;
+                sender.file_fields = records.read_fields().map_err(|error| unreadable(first, &error))?;
             }
             let progress = ImportProgress::new(bytes, context);
             let mut run = ImportRun {

@@ -37,6 +37,8 @@ pub struct BulkClient<'a> {
     connection: &'a ApiConnection,
     /// Whether an import also updates existing users.
     pub(crate) updates_users: bool,
+    /// The fields that such an update may empty.
+    pub(crate) file_fields: Vec<String>,
 }
 
 impl<'a> BulkClient<'a> {
@@ -44,7 +46,8 @@ impl<'a> BulkClient<'a> {
         connection: &'a ApiConnection,
         context: &CommandContext<'_>,
     ) -> Result<Self, CommandError> {
-        Ok(Self { api: connection.authorised(context).await?, connection, updates_users: false })
+        let api = connection.authorised(context).await?;
+        Ok(Self { api, connection, updates_users: false, file_fields: Vec::new() })
     }
 
     /// Sends users; gives what became of each, in their order.
@@ -60,6 +63,7 @@ impl<'a> BulkClient<'a> {
             users: users.to_vec(),
             dry_run,
             update: self.updates_users,
+            file_fields: self.file_fields.clone(),
         };
         let answer = self.call(&ImportUsers::call().body(&body), context).await?;
         let imported = answer.body().map_err(|error| NotSent::Failed(error.into()))?;

@@ -3,7 +3,7 @@
 use std::io::Cursor;
 
 use hellojohn_api::operations::import::{ImportBody, ImportUsers, LineStatus, MAX_IMPORT};
-use hellojohn_import::user_file::{Columns, DryRunMemory, UserRecord, UserRecords};
+use hellojohn_import::user_file::{Columns, DryRunMemory, UserRecord, UserRecords, file_fields};
 use hellojohn_service::{AdminTask, Error};
 use serde_json::{Value, json};
 
@@ -63,10 +63,16 @@ async fn run(visit: &Visit) -> Result<Value, ApiProblem> {
     }
     let (is_preview, mut new, mut unchanged) = (visit.value("import").is_empty(), Vec::new(), 0);
     let (update, mut updated) = (!visit.value("update").is_empty(), 0);
+    let fields = if update { file_fields(&users) } else { Vec::new() };
     let mut memory = DryRunMemory::default();
     for (lines, users) in lines.chunks(MAX_IMPORT).zip(users.chunks(MAX_IMPORT)) {
-        let body =
-            ImportBody { tenant_id: visit.tenant()?, users: users.to_vec(), dry_run: is_preview, update };
+        let body = ImportBody {
+            tenant_id: visit.tenant()?,
+            users: users.to_vec(),
+            dry_run: is_preview,
+            update,
+            file_fields: fields.clone(),
+        };
         let mut answer = visit.read(ImportUsers::call().body(&body)).await?;
         if is_preview {
             memory.correct(users, &mut answer.results);

@@ -16,7 +16,7 @@ use super::expiries::resolve_expiries;
 use super::{closed, keycloak, paths, vendors};
 
 /// Our members, each with the names that it has elsewhere: in lower case, letters and digits only, the best first.
-const MEMBERS: [(&str, &[&str]); 25] = [
+pub(super) const MEMBERS: [(&str, &[&str]); 25] = [
     ("email", &["email", "useremail", "emailaddress", "primaryemail", "mail", "primaryemailaddress"]),
     ("id", &["sub", "id", "localid", "userid"]),
     ("username", &["preferredusername", "username", "userlogin", "cognitousername", "samaccountname"]),

@@ -7,6 +7,7 @@ mod columns;
 mod csv_header;
 mod dry_run;
 mod expiries;
+mod file_fields;
 mod firebase_csv;
 mod join;
 mod json_records;
@@ -21,5 +22,6 @@ mod vendors;
 
 pub use columns::{ColumnChoice, Columns};
 pub use dry_run::DryRunMemory;
+pub use file_fields::file_fields;
 pub use join::{RecordPlace, UserJoin};
 pub use records::{UserRecord, UserRecords};

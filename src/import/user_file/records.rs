@@ -15,6 +15,7 @@ use serde_json::{Map, Value};
 
 use super::columns::{Columns, is_known_column};
 use super::csv_header::{self, HeaderPlace};
+use super::file_fields::file_fields;
 use super::json_records::JsonRecords;
 use super::lines::{InputLine, Lines, MAX_LINE};
 use super::{firebase_csv, other_formats};
@@ -56,7 +57,7 @@ enum RecordFormat {
     Json(JsonRecords<Source>),
     /// With the names in its header, and the number of lines before that.
     Csv(Box<CsvReader>, Vec<String>, u64),
-    /// Of several files. All records are read ahead, and are accounts already.
+    /// Of several files, or of an update. All records are read ahead, and are accounts already.
     Joined,
 }
 
@@ -141,6 +142,20 @@ impl UserRecords {
 
     pub fn is_csv(&self) -> bool {
         matches!(self.format, RecordFormat::Csv(..))
+    }
+
+    /// Reads all records ahead, and returns their [`file_fields()`].
+    ///
+    /// # Errors
+    /// The file cannot be read to its end.
+    pub fn read_fields(&mut self) -> io::Result<Vec<String>> {
+        let mut all = VecDeque::new();
+        while let Some(record) = self.next_record()? {
+            all.push_back(record);
+        }
+        self.format = RecordFormat::Joined;
+        self.ahead = all;
+        Ok(file_fields(self.ahead.iter().filter_map(|record| record.user.as_ref().ok())))
     }
 
     pub fn next_record(&mut self) -> io::Result<Option<UserRecord>> {

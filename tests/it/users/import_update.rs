@@ -65,6 +65,40 @@ async fn the_command_brings_a_password_that_changed_during_the_move() {
 }
 
 #[tokio::test]
+async fn a_forgotten_file_or_map_empties_no_field() {
+    let (world, _) = world_with_organizations().await;
+    world.set(json!({"groups": {"staff": {}}})).await;
+    let (root, directory) = (world.root(), tempfile::tempdir().unwrap());
+    let (url, _) = serve(world.router.clone(), &[]).await;
+    let write = |name: &str, text: &str| std::fs::write(directory.path().join(name), text).unwrap();
+    let import = async |arguments: &str| {
+        let command = format!("hellojohn users import --tenant acme --update DIR/users.csv {arguments}");
+        ran(&url, directory.path(), &command, Some(&root)).await
+    };
+    let header = "email,surname,rights,groups,tier\n";
+    write("users.csv", &format!("{header}{ANN},Lee,editor,staff,gold\n"));
+    write("members.csv", &format!("email,org_slug\n{ANN},hooli\n"));
+    let whole = "DIR/members.csv --map roles=rights --map custom.plan=tier";
+    assert_eq!(import(&format!("{whole} --output json")).await.json()["created"], 1);
+    for (arguments, field) in [
+        (whole.replace("DIR/members.csv ", ""), "organizations"),
+        (whole.replace(" --map roles=rights", ""), "roles"),
+        (whole.replace("=tier", "=tire"), "custom.plan"),
+        (format!("{whole} --map groups="), "groups"),
+        (format!("{whole} --map family_name="), "family_name"),
+    ] {
+        let said = import(&arguments).await.err;
+        assert!(said.contains(&format!(": {field}: is in no record")), "{arguments}: {said}");
+    }
+    // Bob's line shows that the file still has these fields.
+    write("users.csv", &format!("{header}{ANN},Lee,,,\nbob@example.com,Ray,editor,staff,gold\n"));
+    assert_eq!(import(&format!("{whole} --output json")).await.json()["updated"], 1);
+    let ann = exported(&world, "organization=hooli").await;
+    assert_eq!(json!([ann["roles"], ann["groups"], ann["custom"]]), json!([[], [], {}]));
+    world.end().await;
+}
+
+#[tokio::test]
 async fn a_login_is_no_change_and_only_a_new_hash_or_a_block_ends_its_session() {
     let world = World::new().await;
     world.wait_for_newest_format().await;

@@ -23,9 +23,11 @@ async fn import(
     Extracted(by): Extracted<Administrator>,
     JsonBody(body): JsonBody<ImportBody>,
 ) -> ApiResult<Json<ImportAnswer>> {
-    let ImportBody { tenant_id: tenant, users, dry_run, update } = body;
+    let ImportBody { tenant_id: tenant, users, dry_run, update, file_fields } = body;
     let lines = users.into_iter().map(import_line::read).collect();
-    let results = service.import_users(&by, UserImport { tenant, lines, dry_run, update }).await?;
+    let import =
+        UserImport { tenant, lines, dry_run, update, file_fields: file_fields.into_iter().collect() };
+    let results = service.import_users(&by, import).await?;
     let results: Vec<LineResult> =
         results.into_iter().enumerate().map(|(index, result)| shown(index, result)).collect();
     let count = |status: LineStatus| results.iter().filter(|shown| shown.status == status).count();

@@ -98,6 +98,8 @@ pub struct UserImport {
     pub dry_run: bool,
     /// Also update the imported accounts that are unchanged here.
     pub update: bool,
+    /// The fields that an update may empty. An empty set stands for all.
+    pub file_fields: BTreeSet<String>,
 }
 
 /// The result of a line.
@@ -224,7 +226,8 @@ impl UserService {
         });
         let mut results: Vec<ImportedLine> = judged.collect();
         let candidates = if import.update {
-            Box::pin(update::lock_candidates(&mut work, &lines, &results, &known)).await?
+            Box::pin(update::lock_candidates(&mut work, &lines, &results, &known, &import.file_fields))
+                .await?
         } else {
             Vec::new()
         };

@@ -39,6 +39,8 @@ pub(super) struct LineRecord {
     password: Option<String>,
     /// Roles and groups, with their expiry.
     roles: BTreeMap<Role, Option<Timestamp>>,
+    /// Those of `roles` that the field `groups` gave.
+    groups: BTreeSet<Role>,
 }
 
 impl LineRecord {
@@ -66,6 +68,7 @@ impl LineRecord {
             fixed: HEXLOWER.encode(&fixed.extend_digest(Sha256::digest(identity).into(), username)),
             password: user.password_hash.as_ref().map(|hash| HEXLOWER.encode(&Sha256::digest(hash.as_str()))),
             roles: access.roles.union(&access.groups).map(with_expiry).collect(),
+            groups: access.groups.clone(),
         }
     }
 }
@@ -77,6 +80,7 @@ pub(super) struct UpdateCandidate<'a> {
     line: &'a AcceptedLine,
     user: User,
     memberships: Vec<OrganizationMembership>,
+    file_fields: &'a BTreeSet<String>,
 }
 
 impl UpdateCandidate<'_> {
@@ -96,6 +100,7 @@ pub(super) async fn lock_candidates<'a>(
     lines: &'a [CheckedLine],
     results: &[ImportedLine],
     known: &ExistingAccounts<'_>,
+    file_fields: &'a BTreeSet<String>,
 ) -> Result<Vec<UpdateCandidate<'a>>> {
     // Two different lines for one account would replace each other in every run, so the first one counts.
     let (mut first_digests, mut wanted) = (HashMap::new(), Vec::new());
@@ -117,7 +122,7 @@ pub(super) async fn lock_candidates<'a>(
     for (id, index, line) in wanted {
         let Some(user) = work.users().find_for_update(id).await? else { continue };
         let memberships = work.organizations().of_user(id, None, usize::MAX).await?;
-        candidates.push(UpdateCandidate { index, line, user, memberships });
+        candidates.push(UpdateCandidate { index, line, user, memberships, file_fields });
     }
     Ok(candidates)
 }
@@ -161,8 +166,9 @@ impl UserService {
         work: &mut UnitOfWork,
         by: &Administrator,
         tenant: &Tenant,
-        UpdateCandidate { line, user, memberships, .. }: &UpdateCandidate<'_>,
+        candidate: &UpdateCandidate<'_>,
     ) -> Result<Option<LineRecord>> {
+        let UpdateCandidate { line, user, memberships, .. } = candidate;
         let refuse = |code: &'static str, why: &str| {
             Error::invalid_field("", code, format!("{why}; edit the account instead"))
         };
@@ -188,6 +194,7 @@ impl UserService {
             return Err(refuse(DIFFERS, why));
         }
         check_reopens_nothing(user, &before, line)?;
+        check_keeps_unread_fields(candidate, &before)?;
         check_keeps_mfa(tenant, &before, line)?;
         check_opens_no_setup_owner(work, by, tenant, user, self.0.clock.now()).await?;
         for OrganizationMembership { organization, member } in memberships {
@@ -296,6 +303,34 @@ fn missed_block(present: UserStatus, wanted: UserStatus) -> Option<FieldError> {
 fn new_password<'a>(before: &LineRecord, line: &'a AcceptedLine) -> Option<&'a PasswordHash> {
     let hash = line.arrival.user.password_hash.as_ref();
     hash.filter(|hash| !hash.is_hook_mark() && line.record.password != before.password)
+}
+
+/// A forgotten file or `--map` must not take a field from every user.
+fn check_keeps_unread_fields(
+    UpdateCandidate { line, user, memberships, file_fields, .. }: &UpdateCandidate<'_>,
+    before: &LineRecord,
+) -> Result<()> {
+    let new = &line.arrival.user;
+    let lost_roles = || before.roles.keys().filter(|role| !line.record.roles.contains_key(*role));
+    let losses = [
+        ("given_name", user.given_name.is_some() && new.given_name.is_none()),
+        ("family_name", user.family_name.is_some() && new.family_name.is_none()),
+        ("picture", user.picture.is_some() && new.picture.is_none()),
+        ("locale", user.locale.is_some() && new.locale.is_none()),
+        ("email_verified", user.email_verified && !new.email_verified),
+        ("roles", lost_roles().any(|role| !before.groups.contains(role))),
+        ("groups", lost_roles().any(|role| before.groups.contains(role))),
+        ("organizations", !memberships.is_empty() && line.memberships.is_empty()),
+    ];
+    let fields = losses.into_iter().filter(|(_, is_lost)| *is_lost).map(|(field, _)| field.to_owned());
+    let attributes = user.custom.keys().filter(|name| !new.custom.contains_key(*name));
+    let mut lost = fields.chain(attributes.map(|name| format!("custom.{name}")));
+    let why = "is in no record of this import, and the user would lose it; pass the same files and --map options as before, \
+        or edit the account instead";
+    match lost.find(|field| !file_fields.is_empty() && !file_fields.contains(field)) {
+        Some(field) => Err(Error::invalid_field(field, "required", why)),
+        None => Ok(()),
+    }
 }
 
 /// For a user without a second factor, such as one in Keycloak's `_import/mfa`, only a role keeps the password from sufficing.

@@ -66,6 +66,8 @@ async fn the_console_updates_users_only_when_asked() {
     preview.says(200, "Updated accounts <strong>1<");
     browser.send_to(IMPORT, &preview, &[("import", "1")]).await.says(200, "The file is imported");
     assert_eq!(world.count("SELECT count(*) FROM users WHERE family_name = 'Roe'").await, 1);
+    let preview = browser.upload("email,first_name\nann@example.com,Ann\n").await;
+    browser.send_to(IMPORT, &preview, &[("update", "1")]).await.says(200, "is in no record");
     world.end().await;
 }
 
