@@ -207,7 +207,7 @@ fn merge(parts: Vec<UserPart>) -> Result<Value, LineProblem> {
         account.insert(field, merged);
     }
     if account.get("totp_secret") == Some(&AWAITED_SECRET) {
-        return Err(closed::missing_secret());
+        return Err(closed::missing_secret(&account));
     }
     Ok(account.into())
 }

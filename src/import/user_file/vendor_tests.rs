@@ -91,6 +91,16 @@ fn a_second_factor_can_come_from_another_file() {
 }
 
 #[test]
+fn a_refusal_for_a_second_factor_names_the_block_of_its_line() {
+    let file = "email,mfa_enabled,blocked\nann@example.com,true,true\nbob@example.com,true,false\n";
+    let mut records = open(file, columns(&[])).unwrap();
+    for is_blocked in [true, false] {
+        let problem = records.next_record().unwrap().unwrap().user.unwrap_err();
+        assert_eq!(problem.message.contains("blocks the user"), is_blocked, "{}", problem.message);
+    }
+}
+
+#[test]
 fn memberships_join_by_the_email_address_of_one_user() {
     let users = "id,email,first_name\n1,ann@example.com,Ann\n2,two@example.com,A\n3,two@example.com,B\n";
     let members = "email,org_id,org_name,role_slugs\nann@example.com,org_01A,Acme,\"owner,billing\"\n\

@@ -156,6 +156,8 @@ async fn an_update_leaves_alone_what_was_changed_or_made_here() {
     assert!(changed.status.is_success(), "{}", changed.text());
     let blocked = with(&later, &json!({"status": "disabled"}));
     assert_eq!(update(&world, later).await, "refused  changed_here");
+    let moved = with(&blocked, &json!({"email": "lee@example.com"}));
+    assert_eq!(update(&world, moved).await, "refused id id_taken status block_not_applied");
     assert_eq!(update(&world, blocked).await, "refused  changed_here status block_not_applied");
 
     let id = world.session("acme", "bob@example.com").await.claims().sub;

@@ -49,6 +49,8 @@ use crate::{Code, Error, FieldError, Result};
 
 /// The code of a line whose account exists with other data.
 const DIFFERS: &str = "differs";
+/// The code of a line whose account has another email address.
+const ID_TAKEN: &str = "id_taken";
 
 /// An account of the old system. No field makes an administrator.
 #[derive(Debug, Clone)]
@@ -226,6 +228,7 @@ impl UserService {
         });
         let mut results: Vec<ImportedLine> = judged.collect();
         let candidates = if import.update {
+            update::note_blocks_of_taken_ids(&lines, &mut results);
             Box::pin(update::lock_candidates(&mut work, &lines, &results, &known, &import.file_fields))
                 .await?
         } else {
@@ -442,7 +445,7 @@ impl<'a> ExistingAccounts<'a> {
         let reason = |field: &'static str, code: &'static str, message: &'static str| {
             FieldError::new(field, code, message)
         };
-        let id_taken = || reason("id", "id_taken", "the id belongs to an account with another address");
+        let id_taken = || reason("id", ID_TAKEN, "the id belongs to an account with another address");
         let email_taken = || reason("email", "email_taken", "the address belongs to another account");
         let differs = || {
             reason(

@@ -20,7 +20,7 @@ use sha2::{Digest as _, Sha256};
 use uuid::Uuid;
 
 use super::memberships::BatchOrganizations;
-use super::{AcceptedLine, CheckedLine, DIFFERS, ExistingAccounts, ImportedLine, refusal_of};
+use super::{AcceptedLine, CheckedLine, DIFFERS, ExistingAccounts, ID_TAKEN, ImportedLine, refusal_of};
 use crate::accounts::PasswordUpdate;
 use crate::accounts::setup_owners::check_opens_no_setup_owner;
 use crate::accounts::status::{disable_locked, set_status_locked};
@@ -297,6 +297,17 @@ fn missed_block(present: UserStatus, wanted: UserStatus) -> Option<FieldError> {
     let why = "the line blocks the user, and the account here stays as it is; disable the user yourself";
     let is_missed = ![UserStatus::Active, present].contains(&wanted) && present != UserStatus::Disabled;
     is_missed.then(|| FieldError::new("status", "block_not_applied", why))
+}
+
+/// A user whose email address has changed in the old system is no candidate, and may be blocked there too.
+pub(super) fn note_blocks_of_taken_ids(lines: &[CheckedLine], results: &mut [ImportedLine]) {
+    for (line, result) in lines.iter().zip(results) {
+        if let (Ok(line), ImportedLine::Refused(reasons)) = (line, result)
+            && reasons.iter().any(|why| why.code == ID_TAKEN)
+        {
+            reasons.extend(missed_block(UserStatus::Active, line.arrival.user.status));
+        }
+    }
 }
 
 /// The line's hash, unless the last line had the same one or it stands for the hook.
