@@ -111,6 +111,8 @@ fn memberships_join_by_the_email_address_of_one_user() {
         json!([{"organization": "org-01a", "roles": ["billing", "owner"]}, "org-01b"])
     );
     assert_eq!(joined[3..], [json!(["", "ambiguous_user"]), json!(["", "no_profile"])]);
+    let (joined, _) = join(&[users, "organization_id,user_id\norg_01C,1\n"], &[]);
+    assert_eq!(joined[0]["organizations"], json!(["org-01c"]));
     assert_eq!(read(members, &[]).0[0], json!({"email": ANN}));
     assert_eq!(read("email,Organizations\nann@example.com,a;b", &[]).0[0]["organizations"], "a;b");
 }

@@ -104,7 +104,9 @@ pub(super) fn derive_membership(cells: &mut Cells, account: &mut Map<String, Val
     if account.contains_key("organizations") {
         return;
     }
-    let Some(organization) = cells.take(&["orgslug", "orgexternalid", "orgid"]) else { return };
+    let Some(organization) = cells.take(&["orgslug", "orgexternalid", "orgid", "organizationid"]) else {
+        return;
+    };
     let slug = plain_text(&organization).to_ascii_lowercase().replace('_', "-");
     let membership = match cells.take(&["roleslugs", "roleslug"]) {
         // The server refuses roles that cannot be read.
