@@ -153,8 +153,8 @@ impl Columns {
             .map(|ColumnChoice { member, column }| {
                 format!("--map {member}={column} matches no record; check the name")
             });
-        let blocks = "Auth0's export of hashes does not say which users are blocked, so they can log in here; \
-            pass its export of profiles too: hellojohn users import PROFILES HASHES";
+        let blocks = "Auth0's export of hashes does not say which users are blocked or have MFA, so their password \
+            logs them in here; pass its export of profiles too: hellojohn users import PROFILES HASHES";
         unmatched
             .chain(self.lacks_blocks.then(|| blocks.to_owned()))
             .chain(self.notes.iter().cloned())

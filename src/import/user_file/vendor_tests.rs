@@ -50,7 +50,7 @@ fn auth0_hash(id: &str, email: &str) -> String {
 fn a_hash_of_auth0_has_the_id_that_applications_know() {
     let (users, warnings) = read(&auth0_hash("5d", ANN), &[]);
     assert_eq!(users[0]["custom"], json!({"former_id": "auth0|5d"}));
-    assert!(warnings[0].contains("blocked"), "{warnings:?}");
+    assert!(warnings[0].contains("blocked or have MFA"), "{warnings:?}");
     assert_eq!(read(&auth0_hash("5d", ANN), &["id=_id"]).0[0]["custom"]["former_id"], "5d");
     let line = json!({"_id": {"$oid": "5d"}, "alt_id": "own-17", "connection": "db",
         "identifiers": [{"type": "email", "value": ANN, "verified": true}]});
