@@ -44,6 +44,8 @@ ONLY_HELLOJOHN = [
     ANY_TOKEN + r"(amr|tid|org_(id|name|roles|permissions))",
     ACCESS + r"(nbf|client_id)",
     SERVICE + r"resource_access",
+    # The only optional scope of the client that a service can get.
+    rf"({SERVICE}|service\.)scope\[organization\]",
     ABOUT_USER + r"(nickname|updated_at|realm_access|resource_access)",
     r"offline(_refresh)?\.refresh_token\.claims\.exp",
     r".*\.error_description",

@@ -35,6 +35,9 @@ def call_api(origin: str, access_token: str) -> Page:
 def list_facts(source: str, document: dict[str, Any], claims: tuple[str, ...]) -> dict[str, Any]:
     # The roles of Keycloak's own account pages stay behind.
     document["claims"].setdefault("resource_access", {}).pop("account", None)
+    # A listed difference: Keycloak leaves this claim out for a user without groups.
+    if document["claims"].get("groups") == []:
+        del document["claims"]["groups"]
     facts = {"principal": document["name"], "roles": document.get("roles")} | {name: document["claims"].get(name) for name in claims}
     return {f"{source} {name}": sort_lists(value) for name, value in facts.items()}
 
