@@ -172,6 +172,10 @@ cluster:
   # nodes until the cluster matches the list.
   # CLUSTER_FOLLOW_NODES; default: 0
   follow_nodes: 0
+  # The names of a second site's permanent learners, and the `application_name` of each of its PostgreSQL
+  # standbys. The nodes report how far that site is behind, and count its standbys apart from the others.
+  # SECOND_SITE_MEMBERS; default: empty
+  second_site_members:
   # The URL at which administrators reach each node's API. Give a list of `id=http(s)://host:port`, or a YAML
   # mapping.
   # LEADER_REDIRECTS; default: empty

@@ -139,7 +139,10 @@ fn pools(config: &Config, process: &ProcessHandles) -> Result<Pools, BootError> 
     let storage = &config.storage;
     let wait = storage.failover_wait_within(config.http.request_timeout);
     let settings = PoolSettings {
-        failover: Some(FailoverSettings::new(wait, process.stop.clone())),
+        failover: Some(
+            FailoverSettings::new(wait, process.stop.clone())
+                .with_second_site(config.cluster.second_site.clone()),
+        ),
         max_open: storage.max_open_conns,
         max_idle: storage.max_idle_conns,
         max_lifetime: Some(storage.conn_max_lifetime),

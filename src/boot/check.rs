@@ -140,7 +140,7 @@ impl Findings {
     /// Adds what the global database says. A node starts without it, so only one that can never work is refused.
     pub async fn ask_database(&mut self, config: &Config) {
         let Ok(Some(dsn)) = dsn(config) else { return };
-        let tested = match test_connection(&dsn).await {
+        let mut tested = match test_connection(&dsn).await {
             Ok(tested) => tested,
             Err(error) => return self.warnings.push(format!("STORAGE_DSN: {}", error.with_detail())),
         };
@@ -163,6 +163,9 @@ impl Findings {
                  unless this node will join that cluster or was restored from it; if that cluster has lost all its disks, \
                  run `hellojohn restore --missing-only`"
             ));
+        }
+        if let Some(servers) = &mut tested.servers {
+            servers.take_standbys(&config.cluster.second_site);
         }
         if tested.servers.as_ref().is_some_and(DatabaseServers::lacks_synchronous_standby) {
             self.warnings.push(format!("STORAGE_DSN: {}", DatabaseServers::ASYNCHRONOUS));

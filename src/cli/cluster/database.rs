@@ -3,16 +3,17 @@
 use clap::Args;
 use hellojohn_api::operations::cluster::{ClusterResponse, GetCluster};
 use hellojohn_control::field;
-use hellojohn_domain::databases::servers::DatabaseServers;
+use hellojohn_domain::databases::servers::{DatabaseServers, SecondSite};
 
 use crate::connection::ApiConnection;
 use crate::context::CommandContext;
 use crate::error::{CommandError, ExitKind};
-use crate::terminal::table;
+use crate::terminal::{pairs, table};
 
 /// Show the PostgreSQL primary, and the role and lag of its standbys
 ///
 /// The list comes from the node that receives the request. Roles and lag need the PostgreSQL role pg_read_all_stats.
+/// With SECOND_SITE_MEMBERS, it also shows how far that site is behind. Only the leader knows of the site's learners.
 /// The exit code is 5 if the node knows no primary.
 #[derive(Debug, Args)]
 #[command(after_long_help = "Examples:
@@ -54,4 +55,18 @@ fn server_table(servers: &DatabaseServers) -> String {
         rows.push(vec![standby.name.clone(), role.to_owned(), lag]);
     }
     table(&["SERVER", "ROLE", "LAG"], &rows, "")
+        + &servers.second_site.as_ref().map(site_lines).unwrap_or_default()
+}
+
+fn site_lines(site: &SecondSite) -> String {
+    let state = if site.connected { "connected" } else { "NOT CONNECTED" };
+    let lag =
+        site.lag_ms.zip(site.lag_bytes).map(|(millis, bytes)| format!("{} s, {bytes} bytes", millis / 1000));
+    let heard = site.learner_silence_ms.map(|millis| format!("heard {} s ago", millis / 1000));
+    let lines = [
+        ("second site", state.to_owned()),
+        ("lag", lag.unwrap_or_else(|| "unknown".to_owned())),
+        ("learners", heard.unwrap_or_else(|| "unknown at this node".to_owned())),
+    ];
+    format!("\n{}", pairs(&lines))
 }

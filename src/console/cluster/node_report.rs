@@ -11,6 +11,7 @@ use hellojohn_http::api::health::readiness;
 use hellojohn_http::server::forward::{ask_node, ask_readiness};
 use hellojohn_http::server::state::AppState;
 use hellojohn_service::console::{LeaderChange, Minute};
+use hellojohn_service::health::second_site::servers_of_both_sites;
 use hellojohn_store::failover::DatabaseWatch;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -57,13 +58,14 @@ impl NodeReport {
 
     async fn own(app: &AppState) -> Self {
         let ready = to_bytes(readiness(&app.health).await.into_body(), usize::MAX).await.unwrap_or_default();
+        let status = app.control_plane.plane().node().status().await;
         let (now, watch) = (app.clock.now(), app.stores.pools().global_watch());
         Self {
             ready: serde_json::from_slice(&ready).unwrap_or_default(),
             release: Some(app.health.build().to_string()),
             minutes: app.history.minutes(now, &app.health.render_metrics()),
             leader_changes: app.history.leader_changes(),
-            database: watch.and_then(DatabaseWatch::servers),
+            database: watch.and_then(|watch| servers_of_both_sites(watch, &status)),
             database_outage_seconds: watch.and_then(DatabaseWatch::outage).map(|(age, _)| age.as_secs()),
             lost_times: app.health.lost_time().open_losses(),
         }

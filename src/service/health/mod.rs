@@ -11,6 +11,7 @@ pub mod clock_watch;
 pub mod heartbeats;
 pub mod lost_time;
 pub mod quorum_watch;
+pub mod second_site;
 
 use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};

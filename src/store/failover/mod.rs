@@ -16,6 +16,7 @@
 mod primary_search;
 mod queue;
 mod request_scope;
+mod site_lag;
 mod status;
 mod waiting_line;
 mod watcher;

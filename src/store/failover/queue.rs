@@ -27,12 +27,19 @@ pub struct FailoverSettings {
     wait: Duration,
     pub(super) stop: CancellationToken,
     places: Arc<Semaphore>,
+    pub(super) second_site: Vec<String>,
 }
 
 impl FailoverSettings {
     /// `wait` is `POSTGRES_FAILOVER_WAIT`. `stop` ends the watchers and all waits.
     pub fn new(wait: Duration, stop: CancellationToken) -> Self {
-        Self { wait, stop, places: Arc::new(Semaphore::new(PLACES_OF_NODE)) }
+        Self { wait, stop, places: Arc::new(Semaphore::new(PLACES_OF_NODE)), second_site: Vec::new() }
+    }
+
+    /// The watcher reports the standbys with these names as a second site.
+    #[must_use]
+    pub fn with_second_site(self, second_site: Vec<String>) -> Self {
+        Self { second_site, ..self }
     }
 }
 

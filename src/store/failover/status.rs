@@ -9,6 +9,7 @@ use tokio::sync::{Notify, watch};
 use tokio_util::sync::CancellationToken;
 
 use super::queue::{FailoverQueue, FailoverSettings};
+use super::site_lag::SiteLag;
 use crate::circuit_breaker::OPEN_FOR;
 use crate::error::Outage;
 
@@ -25,6 +26,7 @@ pub struct DatabaseWatch {
     pub(super) wake: Notify,
     /// Ends the watcher and all waits.
     pub(crate) stop: CancellationToken,
+    second_site: Vec<String>,
     made: Instant,
     /// Milliseconds after `made` from which nobody gets a connection. Apart from the status, because every request reads it.
     closes_at: AtomicU64,
@@ -47,6 +49,7 @@ pub(super) struct DatabaseStatus {
     /// The tenants whose requests wait for a move or a restore.
     pub(super) closed: Vec<Slug>,
     pub(super) servers: Option<DatabaseServers>,
+    pub(super) site_lag: SiteLag,
 }
 
 impl DatabaseWatch {
@@ -56,6 +59,7 @@ impl DatabaseWatch {
             queue: FailoverQueue::new(settings),
             wake: Notify::new(),
             stop: settings.stop.child_token(),
+            second_site: settings.second_site.clone(),
             made: Instant::now(),
             closes_at: AtomicU64::new(u64::MAX),
         }
@@ -69,6 +73,11 @@ impl DatabaseWatch {
     /// The servers at the last probe that was committed. Known for the global database only.
     pub fn servers(&self) -> Option<DatabaseServers> {
         self.status.borrow().servers.clone()
+    }
+
+    /// The value of `SECOND_SITE_MEMBERS`.
+    pub fn second_site_members(&self) -> &[String] {
+        &self.second_site
     }
 
     /// While it is true, requests fail at once, so that their clients try another node.

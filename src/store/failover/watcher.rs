@@ -20,7 +20,7 @@ use crate::identity::other_database;
 use crate::ownership::OwnerCheck;
 use crate::pg::databases::commit_probes::{PROBE_EVERY, commit_probe, prune_probes};
 use crate::pg::databases::marks::DatabaseMarks;
-use crate::pg::databases::replication::read_servers;
+use crate::pg::databases::replication::{read_servers, read_wal_position};
 use crate::readiness::WORKED;
 use crate::statement_guard::within;
 
@@ -222,11 +222,20 @@ impl DatabaseWatcher {
     }
 
     async fn read_servers(&self, primary: &mut ProbedPrimary) {
+        let (connection, members) = (&mut primary.connection, self.watch.second_site_members());
+        let read = async {
+            let position = if members.is_empty() { None } else { read_wal_position(connection).await? };
+            sqlx::Result::Ok((position, read_servers(&self.dsn, connection).await?))
+        };
         // If the server has just failed, the next probe finds out.
-        if let Ok(servers) = self.watch.between_probes(read_servers(&self.dsn, &mut primary.connection)).await
-        {
-            self.watch.change_quietly(|status| status.servers = Some(servers));
-        }
+        let Ok((position, mut servers)) = self.watch.between_probes(read).await else { return };
+        self.watch.change_quietly(|status| {
+            if !members.is_empty() {
+                let standbys = servers.take_standbys(members);
+                servers.second_site = Some(status.site_lag.measure(position, &standbys, Instant::now()));
+            }
+            status.servers = Some(servers);
+        });
     }
 
     /// Without probes, time in which the pool commits would count as an outage for refresh tokens.

@@ -1,9 +1,13 @@
 //! The cluster page.
 
+use std::time::Duration;
+
 use hellojohn_store::pg::databases::backups::BackupRecord;
-use hellojohn_store::{Dsn, PoolSettings, Pools};
+use hellojohn_store::{Dsn, FailoverSettings, PoolSettings, Pools};
+use tokio_util::sync::CancellationToken;
 
 use super::{ROOT, with_console};
+use crate::harness::node::until;
 use crate::harness::stand_ins::silent_server::dead_dsn;
 use crate::world::World;
 
@@ -45,5 +49,24 @@ async fn the_cluster_page_shows_the_primary_and_does_not_wait_for_it() {
     root.visit("/cluster").await.says(200, "<li class=\"primary\"><div><h3>127.0.0.1:");
     link.stop();
     root.visit("/cluster/live").await.says(503, "data-problem=\"storage_unavailable\"");
+    world.end().await;
+}
+
+#[tokio::test]
+async fn the_cluster_page_shows_a_second_site_that_is_not_connected() {
+    let mut world = World::with_console().await;
+    let failover = FailoverSettings::new(Duration::from_secs(5), CancellationToken::new());
+    let failover = Some(failover.with_second_site(vec!["b1".to_owned()]));
+    let dsn = Dsn::parse(&world.db.dsn()).unwrap();
+    world.use_pools(
+        Pools::new(PoolSettings { failover, ..PoolSettings::default() }, Some(&dsn)),
+        &with_console(),
+    );
+    let watch = world.state.stores.pools().global_watch().unwrap();
+    until("a probe", || async { watch.servers().is_some() }).await;
+    let (mut root, _) = world.in_console("local", ROOT).await;
+    let card =
+        "data-second-site=\"disconnected\"><div><h3>Second site</h3><p class=\"role\">Not connected</p>";
+    root.visit("/cluster").await.says(200, card);
     world.end().await;
 }

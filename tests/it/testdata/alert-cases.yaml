@@ -205,6 +205,22 @@ HellojohnStandbyLost:
     firing: '2x9 1x1545 2 1x4'
     beside:
       hellojohn_db_expected_standbys: '2x1560'
+HellojohnSecondSiteLags:
+  series: hellojohn_second_site_lag_seconds
+  quiet: '1x9 45 1x50'
+  firing: '1x9 45x50'
+  beside:
+    hellojohn_second_site_connected: '1x60'
+HellojohnSecondSiteLost:
+  series: hellojohn_second_site_connected
+  quiet: '1x9 0 1x50'
+  firing: '1x9 0x50'
+  also:
+    series: hellojohn_second_site_learner_silence_seconds
+    quiet: '0x9 45 0x50'
+    firing: '0x9 45+60x50'
+    beside:
+      hellojohn_second_site_connected: '1x60'
 HellojohnKeystoreFailed:
   series: hellojohn_keystore_failed
   quiet: '0x60'

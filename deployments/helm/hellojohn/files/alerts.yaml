@@ -219,6 +219,17 @@ groups:
         for: 10m
         labels: { severity: warning }
         annotations: { summary: "PostgreSQL has only {{ $value }} standbys left, as {{ $labels.instance }} sees it" }
+      - alert: HellojohnSecondSiteLags
+        expr: max(hellojohn_second_site_lag_seconds) > 30 and max(hellojohn_second_site_connected) == 1
+        for: 2m
+        labels: { severity: warning }
+        annotations: { summary: "The database of the second site is {{ $value | humanizeDuration }} behind" }
+      - alert: HellojohnSecondSiteLost
+        # A node reports NaN for what it cannot know, and `max` leaves that out.
+        expr: max(hellojohn_second_site_connected) == 0 or max(hellojohn_second_site_learner_silence_seconds) > 30
+        for: 2m
+        labels: { severity: critical }
+        annotations: { summary: "The database or the control plane of the second site does not follow the first" }
       - alert: HellojohnKeystoreFailed
         expr: >-
           hellojohn_keystore_failed == 1

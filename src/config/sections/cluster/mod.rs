@@ -51,6 +51,8 @@ pub struct ClusterConfig {
     pub node_id: Option<NodeName>,
     /// `None` for a single node.
     pub embedded: Option<EmbeddedCluster>,
+    /// The learners and standbys of a second site. Empty without one.
+    pub second_site: Vec<String>,
     /// What a follower does with a write.
     pub write_mode: WriteMode,
     /// How long a write may take before it is answered with `outcome_unknown`.
@@ -117,6 +119,7 @@ impl ClusterConfig {
         Some(Self {
             node_id: settings.node_id,
             embedded,
+            second_site: settings.second_site_members.iter().map(ToString::to_string).collect(),
             write_mode: settings.write_mode,
             write_timeout: settings.write_timeout_ms,
             max_staleness: settings.max_staleness,
@@ -170,6 +173,7 @@ fn check_embedded(settings: &ClusterSettings, intake: &mut SectionReader<'_>) ->
         return None;
     };
     check_learners(settings, node_id, intake);
+    check_second_site(settings, intake);
     let bind = security::bind_address(settings, own);
     let (security, raft_addr) = security::decide(settings, node_id, bind, intake)?;
     Some(EmbeddedCluster {
@@ -200,6 +204,17 @@ fn check_learners(settings: &ClusterSettings, node_id: &NodeName, intake: &mut S
             &["cluster.bootstrap", "cluster.learners"],
             "is set on a permanent learner, which forms no cluster",
             "set CLUSTER_BOOTSTRAP on a voter",
+        );
+    }
+}
+
+fn check_second_site(settings: &ClusterSettings, intake: &mut SectionReader<'_>) {
+    let votes = |name: &&NodeName| settings.nodes.contains_key(*name) && !settings.learners.contains(*name);
+    if let Some(voter) = settings.second_site_members.iter().find(votes) {
+        intake.conflict(
+            &["cluster.second_site_members", "cluster.learners"],
+            format!("{} is a voter, and a second site has none", quoted(voter.as_str())),
+            "name it in CLUSTER_LEARNERS, or take it out of SECOND_SITE_MEMBERS",
         );
     }
 }

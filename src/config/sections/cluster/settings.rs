@@ -32,6 +32,9 @@ section! {
         /// `cluster.learners` and `cluster.leader_redirects` from its files. The leader adds, promotes and removes
         /// nodes until the cluster matches the list.
         follow_nodes: bool = Literal("0"), env ["CLUSTER_FOLLOW_NODES"], Public, switch;
+        /// The names of a second site's permanent learners, and the `application_name` of each of its PostgreSQL
+        /// standbys. The nodes report how far that site is behind, and count its standbys apart from the others.
+        second_site_members: BTreeSet<NodeName> = Literal(""), env ["SECOND_SITE_MEMBERS"], Public, nodes::learners;
         /// The URL at which administrators reach each node's API. Give a list of `id=http(s)://host:port`, or a YAML
         /// mapping.
         leader_redirects: BTreeMap<NodeName, BaseUrl> = Literal(""), env ["LEADER_REDIRECTS"], Public,

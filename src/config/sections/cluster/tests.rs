@@ -73,6 +73,13 @@ fn permanent_learners_are_listed_nodes_and_leave_a_voter() {
     assert!(refused(LOCAL, &[("CLUSTER_LEARNERS", "n1"), ("CLUSTER_BOOTSTRAP", "1")]).contains("on a voter"));
 }
 
+#[test]
+fn a_second_site_has_learners_and_standbys_and_no_voter() {
+    embedded(LOCAL, &[("CLUSTER_LEARNERS", "n3"), ("SECOND_SITE_MEMBERS", "n3,db4")]);
+    let refusal = refused(LOCAL, &[("CLUSTER_LEARNERS", "n3"), ("SECOND_SITE_MEMBERS", "n2,n3")]);
+    assert!(refusal.contains("\"n2\" is a voter"), "{refusal}");
+}
+
 /// All loopback, so `:port` binds 127.0.0.1.
 #[test]
 fn loopback_nodes_need_no_tls_and_bind_loopback() {

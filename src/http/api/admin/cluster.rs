@@ -12,9 +12,9 @@ use hellojohn_cluster::{Handover, MemberStatus};
 use hellojohn_config::sections::cluster::NodeName;
 use hellojohn_service::audit::Administrator;
 use hellojohn_service::control_plane::ClusterService;
+use hellojohn_service::health::second_site::servers_of_both_sites;
 use hellojohn_service::user_store::UserStores;
 use hellojohn_service::{Code, Error, WriteContext};
-use hellojohn_store::failover::DatabaseWatch;
 
 use super::answer::AdminAnswer;
 use crate::server::extract::{Extracted, JsonBody, OptionalJsonBody, PathParam, Segment};
@@ -47,6 +47,8 @@ async fn get(
         tokio::task::spawn_blocking(move || plane.node().state_hash()).await.map_err(Error::internal)?
     };
     let (applied_index, state_hash) = hashed.map_err(Error::internal)?;
+    let watch = stores.pools().global_watch().filter(|watch| watch.outage().is_none());
+    let database = watch.and_then(|watch| servers_of_both_sites(watch, &status));
     let response = ClusterResponse {
         cluster_id: status.cluster_id,
         node_id: status.node_id,
@@ -57,11 +59,7 @@ async fn get(
         format: plane.view().format(),
         format_known: hellojohn_control::FORMAT,
         members: plane.node().members().into_iter().map(describe_member).collect(),
-        database: stores
-            .pools()
-            .global_watch()
-            .filter(|watch| watch.outage().is_none())
-            .and_then(DatabaseWatch::servers),
+        database,
     };
     Ok(AdminAnswer::list(applied_index, response))
 }

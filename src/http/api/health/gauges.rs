@@ -1,10 +1,11 @@
 //! Sets the gauges of the control plane and the connection pools when `/metrics` is read. No label names a user;
 //! peers are named by their node id.
 
-use hellojohn_cluster::Role;
+use hellojohn_cluster::{NodeStatus, Role};
 use hellojohn_control::FORMAT;
 use hellojohn_domain::databases::servers::DatabaseServers;
 use hellojohn_domain::runtime::build_info::BuildInfo;
+use hellojohn_service::health::second_site::learner_silence;
 use hellojohn_service::health::{HealthService, RequiredRole};
 use hellojohn_store::failover::DatabaseWatch;
 use hellojohn_store::{Database, Outage};
@@ -84,6 +85,7 @@ pub async fn publish(health: &HealthService, build: &BuildInfo) {
     set_count("hellojohn_db_tenant_outages", pools.tenant_outages());
     if let Some(watch) = pools.global_watch() {
         publish_watch(watch);
+        publish_second_site(watch, status);
     }
 }
 
@@ -100,6 +102,21 @@ fn publish_watch(watch: &DatabaseWatch) {
         .set(flag(servers.as_ref().is_some_and(DatabaseServers::lacks_synchronous_standby)));
     let lag = standbys.iter().filter_map(|standby| standby.lag_bytes).max();
     metrics::gauge!("hellojohn_db_standby_lag_bytes").set(lag.map_or(f64::NAN, number));
+}
+
+/// What this node cannot know is NaN, as during an outage of the primary.
+fn publish_second_site(watch: &DatabaseWatch, status: &NodeStatus) {
+    if watch.second_site_members().is_empty() {
+        return;
+    }
+    let site = watch.servers().and_then(|servers| servers.second_site).filter(|_| watch.outage().is_none());
+    metrics::gauge!("hellojohn_second_site_connected")
+        .set(site.as_ref().map_or(f64::NAN, |site| flag(site.connected)));
+    let site = site.unwrap_or_default();
+    metrics::gauge!("hellojohn_second_site_lag_bytes").set(site.lag_bytes.map_or(f64::NAN, number));
+    metrics::gauge!("hellojohn_second_site_lag_seconds").set(site.lag_ms.map_or(f64::NAN, number) / 1000.0);
+    metrics::gauge!("hellojohn_second_site_learner_silence_seconds")
+        .set(learner_silence(watch, status).map_or(f64::NAN, |silence| silence.as_secs_f64()));
 }
 
 fn set_count(name: &'static str, count: usize) {

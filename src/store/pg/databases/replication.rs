@@ -18,6 +18,15 @@ const STANDBYS: &str = "SELECT r.application_name, \
     WHERE NOT pg_is_in_recovery() AND a.datid IS NULL AND r.state IS DISTINCT FROM 'backup' \
         AND r.application_name NOT IN ('pg_basebackup', 'pg_receivewal') ORDER BY 1 LIMIT 32";
 
+const WAL_POSITION: &str =
+    "SELECT CASE WHEN NOT pg_is_in_recovery() THEN (pg_current_wal_lsn() - '0/0')::bigint END";
+
+/// The end of the primary's WAL in bytes. `None` on a standby.
+pub(crate) async fn read_wal_position(connection: &mut PgConnection) -> sqlx::Result<Option<u64>> {
+    let position: Option<i64> = connection.fetch_one(WAL_POSITION).await?.try_get(0)?;
+    Ok(position.and_then(|position| u64::try_from(position).ok()))
+}
+
 pub(crate) async fn read_servers(dsn: &Dsn, connection: &mut PgConnection) -> sqlx::Result<DatabaseServers> {
     let mut standbys = Vec::new();
     let has_any = connection.fetch_optional(ANY_STANDBY).await?.is_some();
@@ -28,5 +37,5 @@ pub(crate) async fn read_servers(dsn: &Dsn, connection: &mut PgConnection) -> sq
         standbys.push(Standby { name: row.try_get(0)?, synchronous: row.try_get(1)?, lag_bytes });
     }
     let primary = dsn.last_host().map(|(host, port)| format!("{host}:{port}")).unwrap_or_default();
-    Ok(DatabaseServers { primary, hosts: dsn.parts().hosts.len(), standbys })
+    Ok(DatabaseServers { primary, hosts: dsn.parts().hosts.len(), standbys, second_site: None })
 }

@@ -17,7 +17,7 @@ const CASES: &str = include_str!("../../testdata/alert-cases.yaml");
 const PASSWORD: &str = "correct horse battery staple";
 
 /// Panels of events that the test does not cause. Their queries must be valid, and `monitoring.rs` checks the names.
-const EMPTY_PANELS: [&str; 7] = [
+const EMPTY_PANELS: [&str; 10] = [
     "Age of the last backup",
     "Refused by rate limits",
     "Emails",
@@ -25,6 +25,9 @@ const EMPTY_PANELS: [&str; 7] = [
     "Webhook messages",
     "LDAP logins",
     "Logins at identity providers",
+    "Lag of the second site",
+    "Second site connected",
+    "Silence of the second site's learners",
 ];
 
 fn items(list: &Value) -> impl Iterator<Item = &Value> {
