@@ -314,6 +314,7 @@ pub fn job_parts(plane: &ControlPlane, services: &Services, metrics: PrometheusH
         audit: AuditCopy::new(plane.clone(), state.stores.clone()),
         identity_file: services.identity_file.clone(),
         heartbeat_file: services.heartbeat_file.clone(),
+        address_file: services.address_file.clone(),
         events: state.events.clone(),
         limits: services.limits.clone(),
         mails: services.mails.clone(),

@@ -21,6 +21,7 @@ use hellojohn_crypto::subject_key::SubjectHasher;
 use hellojohn_domain::accounts::password_policy::Blacklist;
 use hellojohn_domain::runtime::clock::Clock;
 use hellojohn_domain::runtime::rng::Rng;
+use hellojohn_host::address_file::AddressFile;
 use hellojohn_host::claimant::claim_for_node;
 use hellojohn_host::heartbeat_file::HeartbeatFile;
 use hellojohn_host::identity_file::IdentityFile;
@@ -134,6 +135,7 @@ pub struct Services {
     pub watches: NodeWatches,
     pub identity_file: IdentityFile,
     pub heartbeat_file: HeartbeatFile,
+    pub address_file: AddressFile,
     /// The outboxes of mails.
     pub mails: MailOutbox,
     /// The outboxes of text messages.
@@ -504,6 +506,7 @@ impl Services {
         let lost_time =
             Arc::new(LostTimeService::new(stores.clone(), config.storage.lost_time_ends_sessions));
         let heartbeat_file = HeartbeatFile::of(&config);
+        let address_file = AddressFile::of(&config);
         let clock_watch = Arc::new(ClockWatch::new(plane.clone(), Arc::clone(&pools), Arc::clone(&clock)));
         let heartbeats = HeartbeatWriter::new(
             stores.clone(),
@@ -630,6 +633,7 @@ impl Services {
             watches,
             identity_file,
             heartbeat_file,
+            address_file,
             mails,
             sms,
             logouts,

@@ -6,5 +6,5 @@ pub use hellojohn_raft::archive::{
 pub use hellojohn_raft::identity::{stored_cluster_id, stored_fingerprints};
 pub use hellojohn_raft::offline::{
     Disk, DiskReport, OfflineError, RecoveredMember, Restored, TailEntry, is_disk_in_use, recover,
-    reset_promise, restore, restore_with_peers,
+    refuse_root, reset_promise, restore, restore_with_peers,
 };

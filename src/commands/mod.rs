@@ -127,5 +127,6 @@ fn dispatch(command: TopCommand, context: &mut CommandContext<'_>) -> Result<Exi
         TopCommand::Logout(logout) => logout.run(context),
         TopCommand::Whoami(whoami) => whoami.run(context),
         TopCommand::Cluster(cluster) => cluster.run(context),
+        TopCommand::Site(site) => site.run(context),
     }
 }

@@ -26,6 +26,7 @@ use hellojohn_host::cluster::AllClusterCommands;
 use hellojohn_host::databases::AllDatabasesCommands;
 use hellojohn_host::migrate::Migrate;
 use hellojohn_host::seed::Seed;
+use hellojohn_host::site::SiteCommand;
 use hellojohn_host::users::AllUsersCommands;
 
 use super::completions::Completions;
@@ -135,6 +136,9 @@ pub enum TopCommand {
     /// Show and change the cluster, back it up and recover it
     #[command(subcommand)]
     Cluster(AllClusterCommands),
+    /// Promote a second site
+    #[command(subcommand)]
+    Site(SiteCommand),
     /// Check and show the configuration
     #[command(subcommand)]
     Config(ConfigCommand),

@@ -2,6 +2,7 @@
 //!
 //! Where a group such as `users` also has commands that only call the API, its enum here includes that of `hellojohn-cli`.
 
+pub mod address_file;
 pub mod admin;
 pub mod backup;
 pub mod certs;
@@ -16,4 +17,5 @@ pub mod identity_file;
 pub mod migrate;
 pub mod node;
 pub mod seed;
+pub mod site;
 pub mod users;

@@ -13,6 +13,7 @@ use futures::future::BoxFuture;
 use hellojohn_cluster::ControlPlane;
 use hellojohn_control::{TenantEntry, View};
 use hellojohn_domain::runtime::rng::OsRng;
+use hellojohn_host::address_file::AddressFile;
 use hellojohn_host::heartbeat_file::HeartbeatFile;
 use hellojohn_host::identity_file::IdentityFile;
 use hellojohn_http::api::health::HealthState;
@@ -68,6 +69,7 @@ pub struct JobParts {
     pub audit: AuditCopy,
     pub identity_file: IdentityFile,
     pub heartbeat_file: HeartbeatFile,
+    pub address_file: AddressFile,
     pub events: EventFeed,
     pub limits: RateLimiter,
     pub mails: MailOutbox,
@@ -149,6 +151,8 @@ pub const JOBS: &[Job] = jobs! {
     "heartbeat used", EveryNode, secs(1), minutes(2), None, |node| node.watches.heartbeats.write_used();
     "heartbeat everywhere", EveryNode, IDLE_HEARTBEAT, minutes(10), None, |node| node.watches.heartbeats.write_everywhere();
     "heartbeat file", EveryNode, secs(2), secs(10), None, |node| node.heartbeat_file.update(node.watches.heartbeats.remembered());
+    // Keeps the voters' addresses on a permanent learner's disk, for `site promote`.
+    "address file", EveryNode, secs(2), secs(10), None, |node| node.address_file.update(&node.plane);
     // Ends the older sessions of a database that has gone back. It asks no database while none has.
     "lost time", EveryNode, Duration::from_millis(500), minutes(10), None, |node| node.watches.lost_time.tend();
     // Takes a node out of traffic and out of the lead while the others agree against its clock.

@@ -90,6 +90,14 @@ impl Disk {
         Ok(archived(&self.replay(committed)?, now))
     }
 
+    /// The state after all entries on this disk, with which a recovery goes on.
+    ///
+    /// # Errors
+    /// [`OfflineError`] when entries are missing.
+    pub fn archive_with_uncommitted(&self, now: Timestamp) -> Result<Archive, OfflineError> {
+        Ok(archived(&self.replay(self.last())?, now))
+    }
+
     /// The newest undamaged snapshot.
     pub(super) fn base(&self) -> Option<&Archive> {
         self.snapshots.iter().find_map(|kept| kept.content.as_ref().ok())

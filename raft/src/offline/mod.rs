@@ -19,6 +19,7 @@ mod tests;
 
 pub use disk::Disk;
 pub use error::OfflineError;
+pub use raft_dir::refuse_root;
 pub(crate) use raft_dir::replace_raft_dir;
 pub use recover::{RecoveredMember, recover};
 pub use report::{DiskReport, LogReport, SnapshotReport, TailEntry};

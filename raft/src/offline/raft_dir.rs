@@ -146,7 +146,10 @@ fn install_made(
 
 /// Refuses root in a directory of another user: the node could not open files of root, and the user could redirect
 /// root's writes by links.
-pub(super) fn refuse_root(data: &Path) -> Result<(), OfflineError> {
+///
+/// # Errors
+/// [`OfflineError::NotTheOwner`], [`OfflineError::Io`].
+pub fn refuse_root(data: &Path) -> Result<(), OfflineError> {
     let owner = fs::metadata(data).map_err(OfflineError::io("look at", data))?.uid();
     if nix::unistd::Uid::effective().is_root() && owner != 0 {
         return Err(OfflineError::NotTheOwner { data: data.to_owned(), owner });

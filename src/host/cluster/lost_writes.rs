@@ -66,7 +66,7 @@ impl LostWrites {
         }
     }
 
-    pub(super) fn to_json(&self) -> Value {
+    pub(crate) fn to_json(&self) -> Value {
         match self {
             Self::Known(records) => json!(records),
             Self::Unknown(_) => Value::Null,
@@ -74,7 +74,7 @@ impl LostWrites {
     }
 
     /// For human readers.
-    pub(super) fn to_text(&self) -> String {
+    pub(crate) fn to_text(&self) -> String {
         let records = match self {
             Self::Unknown(why) => {
                 return format!("lost: whatever was acknowledged after the last entry above; {why}\n");

@@ -5,7 +5,7 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use hellojohn_cluster::ProposeError;
-use hellojohn_control::Slug;
+use hellojohn_control::{Slug, Timestamp};
 use hellojohn_domain::runtime::clock::Clock;
 use hellojohn_domain::runtime::mutex::lock;
 use hellojohn_store::Database;
@@ -30,6 +30,13 @@ pub struct RememberedHeartbeat {
     /// Another database in its place has lost nothing.
     identity: Uuid,
     heartbeat: NodeHeartbeat,
+}
+
+impl RememberedHeartbeat {
+    /// One that the tenant's database lacks. The node records a loss up to `at` when it first writes there.
+    pub fn lost_at(tenant: Slug, identity: Uuid, at: Timestamp) -> Self {
+        Self { tenant: Some(tenant), identity, heartbeat: NodeHeartbeat { number: 1, at } }
+    }
 }
 
 #[derive(Debug)]

@@ -9,13 +9,15 @@ use std::time::Duration;
 use hellojohn_api::operations::databases::{
     LostTimeDecision, LostTimeOfDatabase, LostTimes, SessionsDecision,
 };
-use hellojohn_control::Slug;
+use hellojohn_control::{Slug, Timestamp};
 use hellojohn_domain::databases::lost_time::{LostTime, OlderSessions};
 use hellojohn_domain::runtime::mutex::lock;
 use hellojohn_store::Database;
+use hellojohn_store::pg::audit::AuditRow;
 use tokio::time::timeout;
+use uuid::Uuid;
 
-use crate::audit::{AdminAction, AdminEvent, Administrator, AuditOutcome};
+use crate::audit::{AdminAction, AdminEvent, Administrator, AuditEvent as _, AuditOutcome};
 use crate::health::ReadinessFailure;
 use crate::user_store::visits::run_on_each;
 use crate::user_store::{UserStores, missing};
@@ -30,6 +32,23 @@ pub struct LostTimeService {
     ends_sessions: bool,
     /// The open losses that this node knows. `None` is the global database.
     open: Mutex<BTreeMap<Option<Slug>, LostTime>>,
+}
+
+/// As in ISO 8601.
+fn interval_of(lost: LostTime) -> String {
+    format!("{}/{}", lost.back_to, lost.lost_until)
+}
+
+/// The audit row of a loss or a decision, for a command that runs without a node.
+pub fn audit_row_of_loss(
+    action: AdminAction,
+    tenant: Option<&Slug>,
+    lost: LostTime,
+    id: Uuid,
+    at: Timestamp,
+) -> AuditRow {
+    let (by, interval) = (Administrator::system(), interval_of(lost));
+    AdminEvent { by: &by, action, outcome: AuditOutcome::Ok, tenant, object: Some(&interval) }.row(id, at)
 }
 
 impl LostTimeService {
@@ -151,8 +170,7 @@ impl LostTimeService {
     }
 
     async fn audit(&self, by: &Administrator, action: AdminAction, tenant: Option<&Slug>, lost: LostTime) {
-        // An interval as in ISO 8601.
-        let interval = format!("{}/{}", lost.back_to, lost.lost_until);
+        let interval = interval_of(lost);
         let event = AdminEvent { by, action, outcome: AuditOutcome::Ok, tenant, object: Some(&interval) };
         self.stores.record_event(&event).await;
     }

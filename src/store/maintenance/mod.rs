@@ -4,6 +4,7 @@
 //! also works behind a pooler. Statements contain only slugs, numbers and quoted names, never other input.
 
 mod dump_schema;
+mod promoted_copy;
 mod repairs;
 mod restore_marks;
 mod scratch_database;
@@ -15,6 +16,7 @@ use std::time::Duration;
 
 pub use dump_schema::{DumpSchema, DumpSnapshot};
 use hellojohn_control::Slug;
+pub use promoted_copy::PromotedCopy;
 pub use restore_marks::RestoreMark;
 pub use scratch_database::ScratchDatabase;
 use sqlx::postgres::{PgConnection, PgRow};

@@ -5,6 +5,7 @@ use hellojohn_domain::databases::lost_time::{LostTime, OlderSessions};
 use sqlx::postgres::{PgConnection, PgRow};
 use sqlx::{AssertSqlSafe, Executor as _};
 use time::OffsetDateTime;
+use uuid::Uuid;
 
 use crate::maintenance::SESSIONS;
 use crate::ownership::RESTORED_MARK;
@@ -29,11 +30,14 @@ const EXTEND: &str = "UPDATE lost_time SET lost_until = GREATEST(lost_until, $1)
 const RECORD: &str = "WITH marks AS (SELECT name FROM jobs WHERE name IN ($4, $5) AND next_at BETWEEN $1 AND clock_timestamp()), \
     kept AS (SELECT at FROM node_heartbeats UNION ALL SELECT at FROM commit_probes) \
     INSERT INTO lost_time AS earlier (back_to, lost_until, noticed_at, sessions_before, state) \
-    VALUES (COALESCE((SELECT max(at) FROM kept WHERE at < $1), $1), $1, clock_timestamp(), $2, \
+    VALUES (COALESCE($6, (SELECT max(at) FROM kept WHERE at < $1), $1), $1, clock_timestamp(), $2, \
         CASE WHEN $4 IN (TABLE marks) THEN 'ended' WHEN $5 IN (TABLE marks) THEN 'kept' ELSE $3 END) \
     ON CONFLICT (is_only) DO UPDATE SET lost_until = $1, noticed_at = excluded.noticed_at, sessions_before = $2, \
         back_to = LEAST(excluded.back_to, CASE WHEN earlier.state IN ('undecided', 'ending') THEN earlier.back_to END), \
         state = CASE WHEN earlier.state = 'ending' THEN 'ending' ELSE excluded.state END";
+
+// The mark keeps a repeated promotion from recording its loss again.
+const MARK_PROMOTION: &str = "INSERT INTO jobs VALUES ($1, GREATEST(clock_timestamp(), $2)) ON CONFLICT (name) DO NOTHING RETURNING next_at";
 
 const DECIDE: &str =
     "UPDATE lost_time SET state = $1 WHERE state = 'undecided' RETURNING back_to, lost_until, state";
@@ -71,8 +75,20 @@ pub(super) async fn record_lost_time(
     if connection.execute(sqlx::query(EXTEND).bind(to_db(lost))).await?.rows_affected() > 0 {
         return Ok(false);
     }
-    let record = sqlx::query(RECORD).bind(to_db(lost)).bind(to_db(now)).bind(sessions.as_str());
-    connection.execute(record.bind(SESSIONS_ENDED_MARK).bind(RESTORED_MARK)).await.map(|_| true)
+    write_loss(connection, None, to_db(lost), now, sessions).await.map(|()| true)
+}
+
+/// Without `back_to`, the loss begins at the last heartbeat or probe before `until`.
+async fn write_loss(
+    connection: &mut PgConnection,
+    back_to: Option<Timestamp>,
+    until: OffsetDateTime,
+    now: Timestamp,
+    sessions: OlderSessions,
+) -> sqlx::Result<()> {
+    let record = sqlx::query(RECORD).bind(until).bind(to_db(now)).bind(sessions.as_str());
+    let record = record.bind(SESSIONS_ENDED_MARK).bind(RESTORED_MARK).bind(back_to.map(to_db));
+    connection.execute(record).await.map(drop)
 }
 
 /// The column by which a row of this table is older than the loss. Rows without one last for minutes, and all of them go.
@@ -95,6 +111,25 @@ impl Database {
     /// The last loss that a node has recorded.
     pub async fn lost_time(&self) -> Result<Option<LostTime>, StoreError> {
         self.run("lost_time.read", async |connection| read_lost_time(connection).await).await
+    }
+
+    /// Records that all writes since `back_to` may be lost, once for each promoted `cluster`. Returns the recorded loss.
+    pub async fn record_promotion(
+        &self,
+        cluster: Uuid,
+        back_to: Timestamp,
+        now: Timestamp,
+    ) -> Result<Option<LostTime>, StoreError> {
+        self.run_in_transaction("lost_time.record_promotion", async |connection| {
+            let mark = sqlx::query_scalar::<_, OffsetDateTime>(MARK_PROMOTION)
+                .bind(format!("promoted.{cluster}"))
+                .bind(to_db(back_to));
+            if let Some(until) = mark.fetch_optional(&mut *connection).await? {
+                write_loss(connection, Some(back_to), until, now, OlderSessions::Undecided).await?;
+            }
+            read_lost_time(connection).await
+        })
+        .await
     }
 
     /// Stores the decision on an undecided loss, and returns that loss.

@@ -4,5 +4,6 @@ mod migrate_command;
 pub(crate) mod outage;
 mod postgres_crash;
 mod redis_killed;
+mod second_site;
 mod tenant_moves;
 mod user_databases;

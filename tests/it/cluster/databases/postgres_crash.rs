@@ -57,7 +57,7 @@ async fn server(directory: &std::path::Path) -> PrivatePostgres {
     PrivatePostgres::start(PrivatePostgresOptions::kept(directory.join("pg"))).await.unwrap()
 }
 
-async fn ask(server: &PrivatePostgres, statement: &str) -> Option<i64> {
+pub(super) async fn ask(server: &PrivatePostgres, statement: &str) -> Option<i64> {
     let mut connection =
         <sqlx::PgConnection as sqlx::Connection>::connect(&server.dsn("postgres")).await.unwrap();
     let row = sqlx::raw_sql(sqlx::AssertSqlSafe(statement)).fetch_all(&mut connection).await.unwrap().pop();
@@ -65,7 +65,7 @@ async fn ask(server: &PrivatePostgres, statement: &str) -> Option<i64> {
 }
 
 /// Waits until the statement counts at least `least`.
-async fn counted(server: &PrivatePostgres, statement: &str, least: i64) -> i64 {
+pub(super) async fn counted(server: &PrivatePostgres, statement: &str, least: i64) -> i64 {
     let deadline = Instant::now() + PATIENCE;
     loop {
         let count = ask(server, statement).await.unwrap();
@@ -163,7 +163,7 @@ fn socket(directory: &tempfile::TempDir) -> String {
 }
 
 /// A primary and its synchronous standby.
-async fn replicated(
+pub(super) async fn replicated(
     here: &tempfile::TempDir,
     there: &tempfile::TempDir,
 ) -> (PrivatePostgres, PrivatePostgres) {
