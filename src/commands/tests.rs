@@ -93,50 +93,6 @@ fn commands_keep_their_options() {
     insta::assert_snapshot!("options", options);
 }
 
-/// Rows of a table in `docs/reference/cli.md`: an option or a command, and the first sentence of its help.
-fn row(name: &str, help: Option<&clap::builder::StyledStr>) -> String {
-    let help = help.map(ToString::to_string).unwrap_or_default();
-    format!("| `{name}` | {} |\n", help.replace('*', "\\*"))
-}
-
-fn option_rows<'a>(arguments: impl Iterator<Item = &'a clap::Arg>) -> String {
-    arguments.map(|argument| row(&written(argument), argument.get_help())).collect()
-}
-
-/// The tables of `docs/reference/cli.md` by the names of their marks.
-fn tables() -> [(&'static str, String); 3] {
-    let tree = tree();
-    let commands = leaves(&tree, "hellojohn");
-    let commands =
-        commands.iter().map(|(words, command)| row(&words["hellojohn ".len()..], command.get_about()));
-    let connection =
-        <hellojohn_cli::connection::ApiConnection as clap::Args>::augment_args(Command::new("connection"));
-    let everywhere = tree.get_arguments().filter(|argument| argument.is_global_set());
-    [
-        ("commands", commands.collect()),
-        ("options", option_rows(everywhere)),
-        ("connection", option_rows(connection.get_arguments())),
-    ]
-}
-
-/// The tables are made from the help. If they differ, the test writes the page anew: look at the change and commit it.
-#[test]
-fn the_page_of_the_command_line_is_made_from_its_help() {
-    let path = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("docs/reference/cli.md");
-    let page = std::fs::read_to_string(&path).unwrap();
-    let mut new = page.clone();
-    for (name, rows) in tables() {
-        let (begin, end) = (format!("<!-- {name} -->\n"), format!("<!-- /{name} -->"));
-        let (before, rest) = new.split_once(&begin).unwrap();
-        let (_, after) = rest.split_once(&end).unwrap();
-        new = format!("{before}{begin}| | |\n|---|---|\n{rows}{end}{after}");
-    }
-    if new != page {
-        std::fs::write(&path, new).unwrap();
-        panic!("docs/reference/cli.md was not what --help says, and is written anew");
-    }
-}
-
 #[test]
 fn options_with_values_before_the_command_are_known() {
     assert_eq!(tree::value_options(), ["--config", "--env-file", "--set", "--output"]);

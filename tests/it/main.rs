@@ -26,6 +26,7 @@ mod organizations;
 mod outside;
 mod pages;
 mod provisioning;
+mod reference;
 mod registration;
 mod roles;
 mod sessions;

@@ -29,21 +29,25 @@ const FOREIGN: [&str; 16] = [
     "WEBAPP_URL",
 ];
 
+/// From such a mark on, a page is generated from the code.
+const GENERATED: [&str; 2] = ["<!-- Generated", "<!-- The rest is generated"];
+
 /// A Markdown file, divided into its prose and its code.
 struct ManualPage {
     path: PathBuf,
     prose: String,
-    /// The lines of code blocks, and the spans in backticks.
+    /// The lines of code blocks, and the spans in backticks. Those of generated text are left out.
     code: Vec<String>,
 }
 
 impl ManualPage {
     fn read(path: &Path) -> Self {
         let text = std::fs::read_to_string(path).unwrap().replace("\\\n", " ");
-        let (mut prose, mut code) = (String::new(), Vec::new());
-        for (number, part) in text.split("```").enumerate() {
+        let prose = text.split("```").step_by(2).collect();
+        let generated = GENERATED.iter().filter_map(|mark| text.find(mark)).min();
+        let mut code = Vec::new();
+        for (number, part) in text[..generated.unwrap_or(text.len())].split("```").enumerate() {
             if number % 2 == 0 {
-                prose.push_str(part);
                 code.extend(part.split('`').skip(1).step_by(2).map(|span| span.replace('\n', " ")));
             } else {
                 code.extend(part.lines().skip(1).map(str::to_owned));
@@ -96,12 +100,16 @@ fn check_code(pattern: &str, at_least: usize, exists: impl Fn(&str) -> bool) {
 fn every_link_of_the_manual_leads_to_a_file_and_a_heading() {
     let (link, mut dead, mut reached) =
         (Regex::new(r"\]\(([^)#:]*)(?:#([^)]*))?\)").unwrap(), Vec::new(), BTreeSet::new());
+    let mut anchors = BTreeMap::<PathBuf, BTreeSet<String>>::new();
     for page in pages() {
         for found in link.captures_iter(&page.prose) {
             let target =
                 if found[1].is_empty() { page.path.clone() } else { page.path.with_file_name(&found[1]) };
             let has_anchor = |anchor: regex::Match<'_>| {
-                ManualPage::read(&target).anchors().any(|known| known == anchor.as_str())
+                let known = anchors.entry(target.canonicalize().unwrap());
+                known
+                    .or_insert_with(|| ManualPage::read(&target).anchors().collect())
+                    .contains(anchor.as_str())
             };
             if !(target.exists() && found.get(2).is_none_or(has_anchor)) {
                 dead.push(format!("{}: {}", page.path.display(), &found[0]));
