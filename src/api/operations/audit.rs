@@ -114,7 +114,8 @@ pub struct AuditItem {
     pub client_id: Option<String>,
     #[schemars(length(max = 256))]
     pub request_id: String,
-    /// The request's `X-Correlation-ID`, or else its request id. Nodes of version 0.2 leave it out.
+    // Nodes of version 0.2 leave it out.
+    /// The request's `X-Correlation-ID`, or else its request id.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub correlation_id: Option<String>,
     #[schemars(length(max = 64))]

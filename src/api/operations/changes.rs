@@ -96,8 +96,9 @@ pub struct ShownChange {
     pub ip: Option<IpAddr>,
     #[schemars(length(max = 256))]
     pub request_id: String,
+    // Changes before format 5 have no fields either.
     /// `created`, `changed` or `deleted`. `null` if no fields were recorded. That applies to keys, to the cluster, to
-    /// `tenant.apply`, whose writes are changes of their own, to changes before format 5 and to changes above 128 KiB.
+    /// `tenant.apply`, whose writes are changes of their own, and to changes above 128 KiB.
     /// It also applies while 32 MiB of differences waited for PostgreSQL.
     #[schemars(with = "Option<String>")]
     pub document: Option<DocumentFate>,

@@ -193,7 +193,8 @@ pub struct ReadyFiles {
     pub quarantined: u64,
 }
 
-/// The program that the node runs. Nodes of version 0.1 leave it out.
+// Nodes of version 0.1 leave it out.
+/// The program that the node runs.
 #[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 #[schemars(rename = "BuildInfo")]

@@ -303,7 +303,8 @@ pub struct OrganizationMemberBody {
     pub name: Option<String>,
     /// The roles in the organization.
     pub roles: Vec<String>,
-    /// The names of the sources that map each role. A role that a user has given has none. A role of version 0.3 has no entry.
+    // Version 0.3 did not record the origin.
+    /// The names of the sources that map each role. A role that a user has given has none. A role of unknown origin has no entry.
     #[serde(default)]
     pub role_sources: std::collections::BTreeMap<String, Vec<String>>,
     /// The provider, directory or SCIM source that added the member. It is `null` if a user did.

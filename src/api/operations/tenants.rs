@@ -154,8 +154,9 @@ pub struct PutTenantQuery {
     /// `1`: accept a new `userStore.dsn` although its database does not answer, or lacks the users of the tenant.
     #[schemars(extend("example" = "1"))]
     pub force: Option<String>,
+    // A leader of version 0.2 ignores these three parameters.
     /// An identity provider of the tenant, for `offer_at` and `withdraw_from`. The tenant and those clients change
-    /// together or not at all. A leader of version 0.2 ignores these three parameters.
+    /// together or not at all.
     pub provider: Option<String>,
     /// The clients that get `provider` as a login method, separated by commas.
     pub offer_at: Option<String>,

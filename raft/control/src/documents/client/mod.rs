@@ -184,7 +184,9 @@ document! {
             /// names of identity providers and directories. `password` includes the tenant's passkeys, email codes and
             /// directories. Default: `[password]`.
             RecentLogin providers: Vec<String> [TextRule::Short("password")] = vec!["password".to_owned()];
-            /// The scopes that the client may request. OpenID Connect needs `openid`.
+            /// The scopes that the client may request. OpenID Connect needs `openid`. Default: none, but `openid`,
+            /// `profile`, `email` and `offline_access` for a new client that logs users in, if the tenant's
+            /// `clientDefaults` is `compatible`.
             RecentLogin scopes: Vec<ScopeName> = Vec::new();
             /// The grants that the client may use. Only a confidential client may use `client_credentials` and
             /// `token_exchange` (RFC 8693). `device_code` is the device grant (RFC 8628). Their URNs are accepted too.
