@@ -1,16 +1,18 @@
 # shellcheck shell=bash
-# Tools of the tests that Debian lacks; sourced by lib.sh.
+# Tools of the tests and the manual that Debian lacks; sourced by lib.sh.
 
-declare -A HJ_TOOL_VERSIONS=([actionlint]=1.7.12 ['cargo-deny']=0.19.0 ['cargo-nextest']=0.9.132)
+declare -A HJ_TOOL_VERSIONS=([actionlint]=1.7.12 ['cargo-deny']=0.19.0 ['cargo-nextest']=0.9.132 [mdbook]=0.5.2)
 
 # build_tool NAME VERSION PLACE
 build_tool() {
+  local features=()
+  if [[ $1 == mdbook ]]; then features=(--features search); fi
   if [[ $1 == actionlint ]] && ! have go; then note "actionlint needs micromamba or Go" && return 1; fi
   say "building $1 $2, once for this machine; this takes minutes"
   case $1 in
     actionlint) GOBIN=$3/bin timeout 1800 go install "github.com/rhysd/actionlint/cmd/actionlint@v$2" ;;
     # An optimized build would take longer than it ever saves.
-    *) CARGO_PROFILE_DEV_DEBUG=false timeout 1800 cargo install --locked --debug --no-default-features --root "$3" "$1@$2" ;;
+    *) CARGO_PROFILE_DEV_DEBUG=false timeout 1800 cargo install --locked --debug --no-default-features "${features[@]}" --root "$3" "$1@$2" ;;
   esac
 }
 
