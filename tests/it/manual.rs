@@ -199,3 +199,58 @@ fn every_route_that_the_manual_names_exists() {
         },
     );
 }
+
+/// Pages and headings that messages and shipped files of a release cite. Those copies cannot be corrected.
+const RELEASED_CITATIONS: [&str; 23] = [
+    "connect/applications.md",
+    "connect/grpc.md",
+    "connect/mcp.md",
+    "get-started.md",
+    "install/configuration.md",
+    "install/ha-cluster.md",
+    "install/load-balancers.md",
+    "install/mail.md",
+    "login/codes.md",
+    "login/ldap.md",
+    "login/saml.md",
+    "operate/alerts.md",
+    "operate/backup.md",
+    "operate/databases.md#a-tenant-stays-closed",
+    "operate/deleted-tenants.md",
+    "operate/ha.md#a-node-comes-back",
+    "operate/ha.md#forming",
+    "operate/master-keys.md",
+    "operate/operations.md#errors-at-start",
+    "operate/recovery.md#when-the-nodes-differ",
+    "operate/upgrade.md",
+    "reference/http-api.md#defaults-of-new-applications",
+    "reference/settings.md",
+];
+
+#[test]
+fn what_released_messages_cite_leads_to_a_page_and_a_heading() {
+    let is_dead = |citation: &&str| {
+        let (page, anchor) = citation.split_once('#').unwrap_or((*citation, ""));
+        let path = Path::new(ROOT).join("docs").join(page);
+        !(path.exists()
+            && (anchor.is_empty() || ManualPage::read(&path).anchors().any(|known| known == anchor)))
+    };
+    assert_eq!(RELEASED_CITATIONS.into_iter().filter(is_dead).collect::<Vec<_>>(), [""; 0]);
+}
+
+#[test]
+fn only_the_upgrade_page_tells_users_of_versions_and_formats() {
+    let mention = Regex::new(r"(?i)\b(?:versions?\s+0\.\d|formats?\s+\d+)\b").unwrap();
+    let generated = Regex::new("<!--.*[Gg]enerated from").unwrap();
+    let exempt = ["docs/develop", "docs/operate/upgrade.md", "docs/reference/benchmarks.md"]
+        .map(|path| Path::new(ROOT).join(path));
+    let mut mentions = Vec::new();
+    for page in pages() {
+        if !exempt.iter().any(|path| page.path.starts_with(path)) {
+            let written = generated.split(&page.prose).next().unwrap_or_default();
+            let found = mention.find_iter(written);
+            mentions.extend(found.map(|words| format!("{}: {}", page.path.display(), words.as_str())));
+        }
+    }
+    assert_eq!(mentions, [""; 0], "move these to docs/operate/upgrade.md");
+}
