@@ -11,7 +11,7 @@ SETUP_PAGE = DOCS / "examples.md"
 BLOCK_OR_COMMENT = re.compile(
     r"^ *```(?P<language>\w*)[^\n]*\n(?P<code>.*?)^ *```$|^ *<!--(?P<comment>.*?)-->", re.DOTALL | re.MULTILINE
 )
-BLOCK_MARK = re.compile(r"run|result|not run: \S.*|file: [\w./-]+|fails: (HTTP|exit) \d+", re.DOTALL)
+BLOCK_MARK = re.compile(r"run|result|install|serve: \d+|not run: \S.*|file: [\w./\[\]-]+|fails: (HTTP|exit) \d+", re.DOTALL)
 # What may stand before the name of a command.
 COMMAND = r"(?m)(?:^|[|&;({!]|\b(?:do|then|else|if|until|while|time|xargs|exec|env|timeout \w+) )\s*(?:\w+=\S*\s+)*(?:[\w./]*/)?"
 CHANGES_A_MACHINE = re.compile(
@@ -35,6 +35,9 @@ class Step:
     # "HTTP 400" or "exit 2".
     failure: str = ""
     result: str = ""
+    is_file: bool = False
+    # Commands that run outside the sandbox. The step then unpacks what they have made.
+    installation: str = ""
 
 
 @dataclass
@@ -53,6 +56,12 @@ def shell_step(page: Path, line: int, commands: str, failure: str = "") -> Step:
     if found := CHANGES_A_MACHINE.search(commands):
         raise MarkError(line, f"`{found[1]}` is never run; put <!-- not run: REASON --> before the block")
     return Step(page, line, commands, failure)
+
+
+def server_step(page: Path, line: int, commands: str, port: str) -> Step:
+    start = f"(\n{commands}) >/tmp/steps/application.log 2>&1 &"
+    # The page's time limit bounds the wait.
+    return Step(page, line, f"{start}\nuntil (: </dev/tcp/localhost/{port}) 2>/dev/null; do kill -0 $!; sleep 0.2; done")
 
 
 def read_steps(page: Path) -> PageSteps:
@@ -77,7 +86,7 @@ def read_steps(page: Path) -> PageSteps:
                 break
             elif comment == "own server":
                 read.has_own_server = True
-            elif re.match(r"(run|not run|fails?|file|results?|set-?up)\b", comment):
+            elif re.match(r"(run|not run|fails?|file|results?|set-?up|serve)\b", comment):
                 raise MarkError(line, f"<!-- {comment} --> is no mark, or lacks its reason")
             continue
 
@@ -89,7 +98,12 @@ def read_steps(page: Path) -> PageSteps:
                 raise MarkError(line, "a result must have text, and follow a block that is run")
             previous.result = code
         elif kind == "file":
-            read.steps.append(Step(page, line, f"printf %s {shlex.quote(code)} | install -Dm600 /dev/stdin {argument}"))
+            write = f"printf %s {shlex.quote(code)} | install -Dm600 /dev/stdin {shlex.quote(argument)}"
+            read.steps.append(Step(page, line, write, is_file=True))
+        elif kind == "install":
+            read.steps.append(Step(page, line, "tar -xf /tmp/steps/libraries.tar", installation=code))
+        elif kind == "serve":
+            read.steps.append(server_step(page, line, code, argument))
         elif kind in ("run", "fails") or (is_example and not kind and not is_off):
             previous = shell_step(page, line + 1, code, argument)
             read.steps.append(previous)

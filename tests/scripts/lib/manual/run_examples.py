@@ -14,17 +14,26 @@ import textwrap
 import time
 from pathlib import Path
 
+from page_libraries import install_libraries
 from page_steps import DOCS, SETUP_PAGE, MarkError, Step, read_steps
 from shown_results import is_in_output
 
 HERE = Path(__file__).resolve().parent
+QUICK_STARTS = DOCS / "quickstarts"
+# The program that logs in to a quick start, and what it imports.
+LOGIN_PROGRAM = "tests/scripts/lib/manual/quickstart_login.mjs"
+LOGIN_FILES = {name: DOCS.parent / name for name in (LOGIN_PROGRAM, "tests/interop/keycloak/node/browser.mjs")}
 SECONDS_FOR_A_PAGE = 300
 # The shell ignores the status of a command in `export A=$(…)` or in an argument, so its message counts too.
 ERROR_LINE = re.compile(r"(?m)^(curl: \(\d+\)|error: |jq: (parse )?error).*")
 
 
-def is_for_users(page: Path) -> bool:
-    return not page.is_relative_to(DOCS / "develop") and page != DOCS / "reference/benchmarks.md"
+def runs_by_default(page: Path) -> bool:
+    return page.parent != QUICK_STARTS and not page.is_relative_to(DOCS / "develop") and page != DOCS / "reference/benchmarks.md"
+
+
+def login_step(page: Path) -> Step:
+    return Step(page, 1, f"export ISSUER PASSWORD USER_ID; node /tmp/steps/{LOGIN_PROGRAM} {page.stem}")
 
 
 def write_script(steps: list[Step], directory: Path) -> None:
@@ -58,7 +67,7 @@ def fault_of(step: Step, status: str, output: str) -> str:
     return ""
 
 
-def run_steps(program: str, data: str | None, steps: list[Step], shown_page: Path | None) -> bool:
+def run_steps(program: str, files: dict[str, Path], steps: list[Step], shown_page: Path | None) -> bool:
     with tempfile.TemporaryDirectory() as name:
         directory = Path(name)
 
@@ -66,8 +75,9 @@ def run_steps(program: str, data: str | None, steps: list[Step], shown_page: Pat
             return (directory / file).read_text(errors="replace").strip() if (directory / file).exists() else ""
 
         write_script(steps, directory)
-        if data:
-            shutil.copyfile(data, directory / "data.tar")
+        for target, source in files.items():
+            (directory / target).parent.mkdir(parents=True, exist_ok=True)
+            shutil.copyfile(source, directory / target)
         try:
             subprocess.run([HERE / "sandbox", program, directory], timeout=SECONDS_FOR_A_PAGE, check=False)
         except subprocess.TimeoutExpired:
@@ -83,20 +93,28 @@ def run_steps(program: str, data: str | None, steps: list[Step], shown_page: Pat
                 print(textwrap.indent(output[-6000:], "  > "))
             if fault:
                 print(textwrap.indent(recorded("server.log"), "  server: "))
+                print(textwrap.indent(recorded("application.log")[-6000:], "  application: "))
                 return False
     return True
 
 
-def run_page(program: str, data: str, page: Path, shows_output: bool) -> bool:
+def run_page(program: str, data: Path, page: Path, shows_output: bool) -> bool:
     name, began = os.path.relpath(page), time.monotonic()
     try:
         read = read_steps(page)
+        libraries = install_libraries(read.steps, data.parents[1] / "manual-libraries")
     except MarkError as error:
         print(f"{name}:{error}\nFAILED {name}")
         return False
     setup = [] if read.has_own_server or page == SETUP_PAGE else read_steps(SETUP_PAGE).steps
+    files = {"data.tar": data} if setup else {}
+    if libraries:
+        files["libraries.tar"] = libraries
+    if page.parent == QUICK_STARTS:
+        files |= LOGIN_FILES
+        read.steps.append(login_step(page))
     shown_page = page if shows_output else None
-    has_passed = not read.steps or run_steps(program, data if setup else None, setup + read.steps, shown_page)
+    has_passed = not read.steps or run_steps(program, files, setup + read.steps, shown_page)
     counts = f"{len(read.steps)} blocks to run, {read.blocks_not_run} marked as not run"
     print(f"{'ok    ' if has_passed else 'FAILED'} {name}: {counts}, {time.monotonic() - began:.0f} s", flush=True)
     return has_passed
@@ -107,8 +125,8 @@ def main() -> None:
     pages = [Path(argument).resolve() for argument in arguments if argument != "--show"]
     if missing := [str(page) for page in pages if not page.is_file()]:
         sys.exit(f"error: there is no page {', '.join(missing)}")
-    pages = pages or [page for page in sorted(DOCS.rglob("*.md")) if is_for_users(page)]
-    if failed := [os.path.relpath(page) for page in pages if not run_page(program, data, page, "--show" in arguments)]:
+    pages = pages or [page for page in sorted(DOCS.rglob("*.md")) if runs_by_default(page)]
+    if failed := [os.path.relpath(page) for page in pages if not run_page(program, Path(data), page, "--show" in arguments)]:
         sys.exit(f"error: {len(failed)} of {len(pages)} pages failed: {' '.join(failed)}")
 
 
