@@ -4,8 +4,8 @@
 # True when the run only shows that the benchmark works: the smallest sizes, any build, a busy machine.
 quick() { [[ ${HJ_BENCH_QUICK:-} == 1 ]]; }
 
-# readme_section TITLE: the standard input becomes a section of the README.
-# It may show docs/NAME.svg, which the benchmark writes to HJ_PICTURE.
+# readme_section TITLE: the standard input becomes a section of the README. Keep it to a few sentences.
+# The section on the page may show docs/NAME.svg, which the benchmark writes to HJ_PICTURE.
 readme_section() { printf '## %s\n\n%s\n' "$1" "$(cat)" >"${HJ_README_SECTION:-/dev/null}"; }
 
 # missed MESSAGE: a bound on speed or size is missed. It ends the script, so call it once, after the section is printed.

@@ -117,10 +117,9 @@ def print_summary(version: str) -> None:
         if (both := rates("defaults", what))[0] < both[1]
     ]
     print(
-        f"**In the same processor time, hellojohn serves {times('userinfo'):.1f} times as many userinfo requests as Keycloak "
-        f"{version}, {times('refresh'):.1f} times as many refreshes, and {times('password login'):.1f} times as many password "
-        f"logins.** It needs {ours:,} MiB of memory for that, and Keycloak {theirs:,} MiB. Both have the same hash cost, "
-        f"signatures, token rotation and audit.{''.join(slower)}"
+        f"**At equal work and processor time, hellojohn serves {times('userinfo'):.1f} times as many userinfo requests as "
+        f"Keycloak {version}, {times('refresh'):.1f} times as many refreshes, and {times('password login'):.1f} times as many "
+        f"password logins.** It needs {ours:,} MiB of memory for that, and Keycloak {theirs:,} MiB.{''.join(slower)}"
     )
 
 
