@@ -1,15 +1,19 @@
 # shellcheck shell=bash disable=SC2154 # $work is that of scripts/try-install
 # A podman with its own images, containers and networks below $work; sourced by the ways of installing.
 
+# podman's helpers for networks are not on PATH, and its package does not depend on them.
+has_podman_helper() { [[ -n $(find /usr/{,local/}{lib,libexec}/podman -name "$1" 2>/dev/null) ]]; }
+has_podman() { have podman && have runc && have iptables && has_podman_helper netavark && has_podman_helper aardvark-dns; }
+
 # use_podman WAY: false, after a SKIPPED line, when this machine cannot have it. Call podman_remove_all at the end.
 use_podman() {
   if ((EUID != 0)); then
     skip "install by $1: containers need root here; run scripts/try-install with sudo"
     return 1
   fi
-  if ! have podman || ! have runc; then apt_install podman runc netavark aardvark-dns iptables || true; fi
-  if ! have podman || ! have runc; then
-    skip "install by $1: podman and runc could not be installed"
+  has_podman || apt_install podman runc netavark aardvark-dns iptables || true
+  if ! has_podman; then
+    skip "install by $1: podman, runc, netavark, aardvark-dns and iptables could not all be installed"
     return 1
   fi
   # Not below $work: podman wants a short path for its sockets.
