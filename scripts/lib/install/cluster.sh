@@ -4,12 +4,12 @@
 
 # shellcheck source=scripts/lib/install/compose.sh
 . "$HJ_ROOT/scripts/lib/install/compose.sh"
+# shellcheck source=scripts/lib/install/package_mirror.sh
+. "$HJ_ROOT/scripts/lib/install/package_mirror.sh"
 
-# The shipped Dockerfile on the stand-in for Debian's image. This machine fetches the wheels, because only it knows its index.
+# The shipped Dockerfile on the stand-in for Debian's image.
 build_patroni_image() {
-  /usr/bin/python3 -c 'import ensurepip' 2>/dev/null || apt_install python3-venv
-  quietly /usr/bin/python3 -m venv "$work/venv"
-  quietly timeout 600 "$work/venv/bin/pip" wheel --use-pep517 -w "$work/wheels" -r ../patroni/requirements.txt
+  fetch_wheels ../patroni/requirements.txt "$work/wheels"
   printf '%s\n' '[install]' 'no-index = true' 'find-links = /wheels' >"$work/pip.conf"
   quietly timeout 900 podman build --network host --layers=false --ulimit nofile=4096:4096 --ulimit nproc=4096:4096 \
     -v "$work/wheels:/wheels:ro" -v "$work/pip.conf:/etc/pip.conf:ro" \

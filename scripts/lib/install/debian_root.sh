@@ -1,10 +1,11 @@
 # shellcheck shell=bash disable=SC2154 # $work is that of scripts/try-install
-# A clean root of this machine's distribution with the servers that hellojohn works with; sourced by the ways of installing.
+# A clean root of this machine's distribution; sourced by the ways of installing.
 
-# use_debian_root WAY: sets $debian_root. It is kept for a week in target/try-install, and nothing may write to it.
+# use_debian_root WAY [PACKAGE,…]: sets $debian_root. It is kept for a week in target/try-install, and nothing may write to it.
+# It has systemd and the packages, which by default are the servers that hellojohn works with.
 # False, after a SKIPPED line, without mmdebstrap.
 use_debian_root() {
-  local suite wanted=systemd-sysv,dbus,ca-certificates,curl,openssl,postgresql,redis-server,haproxy
+  local suite wanted=systemd-sysv,dbus,ca-certificates,${2:-curl,openssl,postgresql,redis-server,haproxy}
   suite=$(. /etc/os-release && echo "$VERSION_CODENAME")
   debian_root=${CARGO_TARGET_DIR:-$HJ_ROOT/target}/try-install/$suite-$(cksum <<<"$wanted" | cut -d' ' -f1)
   if [[ -n $(find "$debian_root.made" -mtime -7 2>/dev/null) ]]; then return 0; fi
@@ -19,6 +20,6 @@ use_debian_root() {
   # Each container gets an id of its own.
   : >"$debian_root/etc/machine-id"
   # PostgreSQL's package takes another port when this machine uses the usual one.
-  sed -i 's/^port = .*/port = 5432/' "$debian_root"/etc/postgresql/*/main/postgresql.conf
+  find "$debian_root/etc" -name postgresql.conf -exec sed -i 's/^port = .*/port = 5432/' {} +
   touch "$debian_root.made"
 }
