@@ -11,14 +11,18 @@ fetch_wheels() {
   quietly timeout 600 "$work/venv/bin/pip" wheel --use-pep517 -w "$2" -r "$1"
 }
 
+# apt_from SOURCES ARGUMENT…: apt-get with that list of sources and the packages of $debian_root. Its files are in $work/apt.
+apt_from() {
+  mkdir -p "$work"/apt/{lists,archives}/partial
+  quietly timeout 600 apt-get -y -o "Dir::Etc::SourceList=$1" -o Dir::Etc::SourceParts=- -o Debug::NoLocking=true \
+    -o "Dir::State=$work/apt" -o "Dir::State::status=$debian_root/var/lib/dpkg/status" -o "Dir::Cache=$work/apt" "${@:2}"
+}
+
 # fetch_debs DIRECTORY PACKAGE…: from the sources of $debian_root, with all dependencies that it lacks.
 fetch_debs() {
-  local apt=(timeout 600 apt-get -y -o "Dir::Etc::SourceList=$debian_root/etc/apt/sources.list" -o Dir::Etc::SourceParts=-
-    -o "Dir::State=$work/apt" -o "Dir::State::status=$debian_root/var/lib/dpkg/status" -o "Dir::Cache=$work/apt"
-    -o Debug::NoLocking=true)
-  mkdir -p "$1" "$work"/apt/{lists,archives}/partial
-  quietly "${apt[@]}" update
-  quietly "${apt[@]}" install --download-only --no-install-recommends "${@:2}"
+  apt_from "$debian_root/etc/apt/sources.list" update
+  apt_from "$debian_root/etc/apt/sources.list" install --download-only --no-install-recommends "${@:2}"
+  mkdir -p "$1"
   mv "$work"/apt/archives/*.deb "$1"
   rm -r "$work/apt"
 }
@@ -63,4 +67,70 @@ point_at_mirror() {
   # These only save time. The bitcode is for PostgreSQL's JIT compiler, which works without it.
   printf '%s\n' force-unsafe-io 'path-exclude=/usr/share/'{doc,locale,man}'/*' 'path-include=/usr/share/doc/hellojohn*' \
     'path-exclude=/usr/lib/postgresql/*/lib/bitcode/*' >"$1/etc/dpkg/dpkg.cfg.d/quick"
+}
+
+# offer_next_postgresql [N…]: gives these machines, or all that exist, a stand-in for PostgreSQL's own apt repository.
+# It has postgresql-17 and a pgbackrest that knows that version, both built from the sources of Debian 13.
+# An older minor version of 17 would not do: it refuses column options that Debian 12's PostgreSQL writes.
+# False, after a SKIPPED line, without the build tools.
+offer_next_postgresql() {
+  local n repository=$package_mirror/next-postgresql machines=("$@")
+  if [[ ! -e $repository/Release ]]; then
+    if ! apt_install gcc make bison flex meson pkgconf lib{bz2,icu,lz4,pq,ssl,xml2,yaml,zstd}-dev zlib1g-dev; then
+      skip "the major upgrade of PostgreSQL: the tools that build version 17 could not be installed"
+      return 1
+    fi
+    note "building PostgreSQL 17 and pgBackRest; this takes about eight minutes of CPU time"
+    # Callers test the result, which turns `set -e` off. So each step that may fail ends the script by itself.
+    (
+      rm -rf "$repository"
+      mkdir "$repository" "$work/sources" && cd "$work/sources" || exit
+      awk '$1 == "deb" && $3 !~ /-updates/ {sub(/^[a-z]*/, "trixie", $3); print "deb-src", $2, $3, "main"}' \
+        "$debian_root/etc/apt/sources.list" >sources.list
+      apt_from "$PWD/sources.list" update
+      apt_from "$PWD/sources.list" source postgresql-17 pgbackrest
+      package_postgresql_17 "$repository"
+      package_pgbackrest "$repository"
+      index_debs "$repository"
+    ) || exit
+    rm -r "$work/sources" "$work/apt"
+  fi
+  (($#)) || mapfile -t machines < <(ls "$work/machines")
+  for n in "${machines[@]}"; do
+    echo 'deb [trusted=yes] file:/srv/mirror/next-postgresql ./' >"$work/machines/$n/disk/etc/apt/sources.list.d/next-postgresql.list"
+  done
+}
+
+# package_postgresql_17 DIRECTORY: server, clients and contrib in one package. Unlike the real one, it creates no cluster.
+package_postgresql_17() {
+  local root=$PWD/root-postgresql prefix=/usr/lib/postgresql/17
+  quietly mv postgresql-17-*/ postgresql
+  # Without optimisation it builds in a fraction of the time. Its libpq stays below the prefix, apart from Debian 12's.
+  quietly env -C postgresql ./configure CFLAGS=-O0 --prefix="$prefix" --datadir=/usr/share/postgresql/17 \
+    --with-openssl --with-lz4 --with-zstd --without-readline --with-system-tzdata=/usr/share/zoneinfo
+  quietly timeout 1800 make -C postgresql -j "$(nproc)" world-bin
+  quietly make -C postgresql install-world-bin DESTDIR="$root"
+  mkdir "$root/DEBIAN"
+  cat >"$root/DEBIAN/control" <<END
+Package: postgresql-17
+Version: $("$root$prefix/bin/postgres" --version | grep -o '17[.0-9]*')
+Architecture: $(dpkg --print-architecture)
+Maintainer: scripts/try-install
+Depends: postgresql-common, libicu72, liblz4-1, libssl3, libzstd1, locales, tzdata, zlib1g
+Provides: postgresql-client-17
+Description: stand-in for PostgreSQL's own package
+END
+  quietly dpkg-deb -Znone --build "$root" "$1"
+}
+
+# package_pgbackrest DIRECTORY: Debian 12's package with the newer program.
+package_pgbackrest() {
+  local root=$PWD/root-pgbackrest
+  quietly meson setup --buildtype plain -Db_ndebug=true -Dlibssh2=disabled --unity on --unity-size 1000 build pgbackrest-*/
+  quietly timeout 900 ninja -C build src/pgbackrest
+  quietly dpkg-deb --raw-extract "$package_mirror"/debian/pgbackrest_*.deb "$root"
+  quietly install build/src/pgbackrest "$root/usr/bin/"
+  rm "$root/DEBIAN/md5sums"
+  sed -i "s/^Version: .*/Version: $(build/src/pgbackrest version | cut -d' ' -f2)/" "$root/DEBIAN/control"
+  quietly dpkg-deb -Znone --build "$root" "$1"
 }

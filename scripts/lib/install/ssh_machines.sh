@@ -34,7 +34,7 @@ use_machines() {
     podman_remove_all 0
     die "this machine has the route above to $machines_network.0/24, which the test machines need; is another run going on?"
   fi
-  mkdir "$work"/{machines,backups,repositories}
+  mkdir "$work"/{machines,backups}
   quietly ssh-keygen -t ed25519 -N '' -f "$work/ssh_key"
   # Host keys are not checked, because a replaced machine has a new one.
   machines_ssh_options="-F /dev/null -o User=admin -o IdentityFile=$work/ssh_key -o IdentitiesOnly=yes"
@@ -155,7 +155,7 @@ run_machine() {
       --cap-add SYS_ADMIN,SYS_NICE,SYS_CHROOT,NET_ADMIN,NET_RAW,NET_BROADCAST,AUDIT_WRITE \
       --network "ns:/run/netns/hj-machine$1" --no-hosts --dns none --http-proxy=false --shm-size 1g \
       -v "$machine/disk/var/log/journal:/var/log/journal" \
-      -v "$package_mirror:/srv/mirror:ro" -v "$work/repositories:/srv/repositories:ro" -v "$work/backups:/mnt/backups" \
+      -v "$package_mirror:/srv/mirror:ro" -v "$work/backups:/mnt/backups" \
       --rootfs "$machine/disk" /sbin/init || status=$?
     ip link delete "hj-machine$1" || true
     ip netns delete "hj-machine$1" || true
