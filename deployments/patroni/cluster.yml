@@ -1,5 +1,5 @@
 # Patroni 4: the settings that all three machines share. ./setup adds machine.yml with addresses and passwords.
-# Patroni merges the *.yml files of /etc/patroni in alphabetical order. The steps are in docs/install/ha-cluster.md.
+# Patroni merges the *.yml files of /etc/patroni in alphabetical order. The steps are in docs/install/by-hand.md.
 scope: hellojohn
 
 bootstrap:
