@@ -1,0 +1,10 @@
+# An interrupted run may have made a link, and a user gets only one a minute.
+- name: Create the first administrator
+  ansible.builtin.command:
+    argv: ["{{ hellojohn_scripts }}/invite-administrator", "{{ hellojohn_administrator }}"]
+  register: hellojohn_invitation
+  until: hellojohn_invitation.stderr is not search('rate_limited')
+  retries: 4
+  delay: 20
+  changed_when: true
+  when: hellojohn_is_first and (hellojohn_secrets ~ '/installed') is not file

@@ -1,0 +1,14 @@
+# A standby site does not read the archive: a promotion would wait for storage that may be lost with the other site.
+- name: Let PostgreSQL use the WAL archive
+  ansible.builtin.copy:
+    src: "{{ hellojohn_shipped }}/patroni/{{ item }}"
+    dest: /etc/patroni/
+    owner: postgres
+    mode: "0600"
+  loop: "{{ hellojohn_archive_files }}"
+
+- name: Remove unused settings of the WAL archive
+  ansible.builtin.file:
+    path: /etc/patroni/{{ item }}
+    state: absent
+  loop: "{{ ['archive.yml', 'restore.yml'] | difference(hellojohn_archive_files) }}"

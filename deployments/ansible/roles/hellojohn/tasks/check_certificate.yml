@@ -1,0 +1,12 @@
+- name: Check the public certificate
+  ansible.builtin.command:
+    argv:
+      - "{{ role_path }}/files/check-certificate"
+      - "{{ hellojohn_host_name }}"
+      - "{{ hellojohn_certificate_file }}"
+      - "{{ hellojohn_key_file }}"
+  delegate_to: localhost
+  become: false
+  run_once: true
+  changed_when: false
+  check_mode: false

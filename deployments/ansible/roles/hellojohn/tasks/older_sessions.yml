@@ -1,0 +1,34 @@
+- name: Look for undecided sessions
+  ansible.builtin.command: hj databases lost-time --output json
+  register: hellojohn_losses
+  changed_when: false
+  # A tenant's own database may be silent.
+  failed_when: hellojohn_losses.stdout == ''
+  run_once: true
+
+- name: Decide
+  when: hellojohn_losses.stdout is search('"undecided"')
+  block:
+    - name: Ask about the older sessions
+      ansible.builtin.pause:
+        prompt: >-
+          Sessions that were logged out in the lost time work again, and so do API keys that were revoked in it.
+          Type "end" to end all older sessions and API keys, "keep" to accept them, or nothing to decide later
+      register: hellojohn_answer
+      when: older_sessions is not defined
+
+    - name: Keep the decision
+      ansible.builtin.set_fact:
+        hellojohn_decision: "{{ older_sessions | default(hellojohn_answer.user_input | default('')) | trim | lower }}"
+
+    - name: Decide on the older sessions
+      ansible.builtin.command: hj databases lost-time --{{ hellojohn_decision }}-sessions
+      changed_when: true
+      run_once: true
+      when: hellojohn_decision in ['end', 'keep']
+
+    - name: Say how to decide later
+      ansible.builtin.debug:
+        msg: The older sessions are undecided. Decide on the console's cluster page, or with 'hj databases lost-time' on a machine.
+      run_once: true
+      when: hellojohn_decision not in ['end', 'keep']
