@@ -176,7 +176,7 @@ power_on() {
     )
   done
   for n; do
-    wait_for 60 takes_logins "$n" 2>/dev/null || die "machine$n takes no login 90 s after its start: $(<"$work/machines/$n/log")"
+    wait_for 60 takes_logins "$n" 2>/dev/null || die "machine$n takes no login 60 s after its start: $(<"$work/machines/$n/log")"
   done
 }
 

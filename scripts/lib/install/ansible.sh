@@ -1,0 +1,199 @@
+# shellcheck shell=bash disable=SC2154 # the variables are those of scripts/try-install
+# The playbook, from empty machines through their care to the loss of a site; sourced by scripts/try-install.
+
+# shellcheck source=scripts/lib/install/ssh_machines.sh
+. "$HJ_ROOT/scripts/lib/install/ssh_machines.sh"
+# shellcheck source=scripts/lib/install/ansible_operator.sh
+. "$HJ_ROOT/scripts/lib/install/ansible_operator.sh"
+# shellcheck source=scripts/lib/release.sh
+. "$HJ_ROOT/scripts/lib/release.sh"
+
+# Sets $previous_package: the previous release as its own scripts package it.
+package_previous_release() {
+  local program=${HELLOJOHN_PREVIOUS_BUILD:-}
+  [[ -n $program ]] || program=$(released_build "$PREVIOUS_RELEASE" dev) || die "this clone lacks $PREVIOUS_RELEASE; run 'git fetch --unshallow'"
+  git clone --quiet --shared --no-checkout "$HJ_ROOT" "$work/previous"
+  git -C "$work/previous" checkout --quiet "$PREVIOUS_RELEASE"
+  quietly "$work/previous/scripts/package" --binary "$program" --out "$work/previous-package" deb
+  previous_package=$(echo "$work"/previous-package/*.deb)
+}
+
+refuse_bad_input() {
+  refused 'is not for other.example.net' install -e hellojohn_host_name=other.example.net
+  refused 'does not share /var/tmp' install -e hellojohn_backup_location=/var/tmp
+  on_machine 2 install -D /dev/null /var/lib/patroni/data/PG_VERSION
+  refused 'It has: /var/lib/patroni' install
+  on_machine 2 rm -r /var/lib/patroni
+  [[ ! -e $site/secrets ]] || die "a refused run has made secrets"
+}
+
+install_first_site() {
+  interrupted_at 'Copy the package' install
+  interrupted_at "Change Patroni's settings" install
+  play install
+}
+
+check_installation() {
+  local link secret
+  link=$(grep -o "https://$HOST_NAME/[^\"]*token=[^\"]*" "$work/play.log") || die "the play has shown no link"
+  [[ $(curl_at "$FIRST" -L -b '' "$link") == *'type="password"'* ]] || die "the administrator's link shows no form"
+  while read -r secret; do
+    ! grep -qF -e "$secret" "$work"/play*.log || die "the play has printed a secret"
+  done < <(cut -d= -f2- "$site"/secrets/{master-keys.env,wal-archive.key,database/*.password} && sed -sn 2p "$site"/secrets/*/*key.pem)
+  ! curl -s -m 2 -o /dev/null "http://$machines_network.1:8080/livez" || die "the firewall lets a stranger reach a node"
+  changes_nothing install
+  mv "$site/secrets" "$site/secrets.away"
+  refused 'does not have the secrets of this cluster' install
+  mv "$site/secrets.away" "$site/secrets"
+  cp "$site/secrets/master-keys.env" "$work/"
+  sed -i 's/^SIGNING_MASTER_KEY=/&other/' "$site/secrets/master-keys.env"
+  refused 'a master key that master-keys.env lacks' install
+  cp "$work/master-keys.env" "$site/secrets/"
+  create_tenant
+}
+
+upgrade_cluster() {
+  use_package "$packages"/hellojohn_*.deb
+  play upgrade
+  local n
+  for n in 1 2 3; do
+    expect "the version of node$n" "$(dpkg-deb -f "$site"/hellojohn_*.deb Version)" "$(node_readiness "$n" | jq -r .build.version)"
+  done
+}
+
+reboot_machines() {
+  local n
+  for n in 1 2 3; do on_machine "$n" touch /run/before-reboot; done
+  play reboot
+  for n in 1 2 3; do on_machine "$n" test ! -e /run/before-reboot || die "machine $n was not rebooted"; done
+}
+
+# What the servers of a machine present: HAProxy, etcd, Patroni, PostgreSQL and the node.
+presented_serials() {
+  local port options
+  for port in 443 2379 8008 5432 8200; do
+    options=()
+    if ((port == 5432)); then options=(-starttls postgres); fi
+    { on_machine "$1" timeout 10 openssl s_client "${options[@]}" -connect "$machines_network.$1:$port" </dev/null 2>/dev/null || true; } |
+      openssl x509 -noout -serial
+  done
+}
+
+renew_certificates() {
+  local n
+  for n in 1 2 3; do presented_serials "$n"; done >"$work/serials"
+  issue_public_certificate
+  play certificates
+  for n in 1 2 3; do presented_serials "$n"; done >"$work/new-serials"
+  expect "servers with a new certificate" 15 "$(grep -cvxFf "$work/serials" "$work/new-serials")"
+}
+
+replace_primary() {
+  local n
+  n=$(find_primary 1 2 3)
+  destroy_machine "$n"
+  create_machine "$n"
+  refused "Run replace.yml with -e machine=node$n" install
+  play replace -e "machine=node$n"
+}
+
+add_second_site() {
+  create_machine 4
+  echo "    second_site: { hosts: { node4: { ansible_host: $machines_network.4 } }, vars: { hellojohn_floating_address: $SECOND } }" \
+    >>"$site/inventory.yml"
+  play install
+  wait_for 30 has_metric 1 'hellojohn_second_site_connected 1' || die "the first site does not report the second one"
+}
+
+lose_first_site() {
+  local began promotion lost_since
+  refused 'first_site still answers' promote -e site=second_site
+  start_load "$FIRST"
+  # The link between the sites fails first, so that the first one acknowledges writes which never arrive.
+  on_machine 4 nft "add table ip cut; add chain ip cut in { type filter hook input priority -10; }; add rule ip cut in ip saddr $machines_network.1-$machines_network.3 drop"
+  sleep 10
+  cut_off 1 2 3
+  stop_load
+  on_machine 4 nft delete table ip cut
+
+  began=$SECONDS
+  play promote -e site=second_site -e older_sessions=keep &
+  promotion=$!
+  wait_for 300 user_load login "$SECOND" 2>/dev/null >&2 || die "no login at the second site, 300 s after the command"
+  note "a user logged in at the second site $((SECONDS - began)) s after the command"
+  ((SECONDS - began <= 60)) || note "that misses the aim of a minute"
+  wait "$promotion"
+  lost_since=$(sed -n 's/.* accepted after \([^ ]*\) are missing.*/\1/p' "$work/play.log")
+  check_load "$SECOND" --lost-since "$lost_since"
+}
+
+# The old site returns with two machines that have run all the time, and one that boots.
+return_first_site() {
+  local n cluster
+  cluster=$(node_readiness 4 | jq -r .cluster.cluster_id)
+  power_off 3
+  reconnect 1 2 3
+  power_on 3
+  for n in 1 2 3; do wait_for 120 is_fenced "$n" || die "machine $n has not fenced itself"; done
+  expect "the start of the booted machine's node" 0 "$(on_machine 3 systemctl show -P ExecMainStartTimestampMonotonic hellojohn)"
+  refused 'Run fence.yml with -e site=first_site' install
+  refused 'this play needs its machines too' install --limit first_site
+  refused 'second_site was promoted last' fence -e site=second_site
+  play fence -e site=first_site
+  for n in 1 2 3 4; do expect "the cluster of node$n" "$cluster" "$(node_readiness "$n" | jq -r .cluster.cluster_id)"; done
+  expect "the role of the old site" learner "$(node_readiness 1 | jq -r .cluster.role)"
+  on_machine 1 sh -c 'test -e /var/lib/patroni/data.before-*/PG_VERSION' || die "the old site's database was not kept"
+  wait_for 30 has_metric 4 'hellojohn_second_site_connected 1' || die "the promoted site does not report its standby"
+}
+
+# A planned promotion fences the active site first, and so loses nothing.
+move_back() {
+  start_load "$SECOND"
+  play promote -e site=first_site -e other_site_answers=confirmed -e older_sessions=keep
+  stop_load
+  check_load "$FIRST"
+  play fence -e site=second_site
+  changes_nothing install
+}
+
+# Runs the commands of the manual's page where its comments say.
+upgrade_postgresql() {
+  local primary block where n
+  offer_next_postgresql 1 2 3 4 || return 0
+  primary=$(find_primary 1 2 3)
+  awk -v to="$work/block" '/^<!-- (on|with) .* -->$/ { file = sprintf("%s-%02d", to, ++count); print "# " $0 >file; next }
+    /^```$/ { file = "" } file && !/^```/ { print >file }' "$HJ_ROOT/docs/operate/postgresql-upgrade.md"
+  for block in "$work"/block-*; do
+    where=$(head -n 1 "$block")
+    for n in 1 2 3; do
+      case $where in
+        *'on the primary'*) ((n == primary)) || continue ;;
+        *'on the standbys'*) ((n != primary)) || continue ;;
+        *'with Ansible'*) continue ;;
+      esac
+      quietly on_machine "$n" bash -ec "$(<"$block")" </dev/null
+    done
+  done
+  play fence -e site=second_site -e copy_anew=true
+  for n in 1 2 3 4; do expect "PostgreSQL of machine $n" 17 "$(on_machine "$n" cat /var/lib/patroni/data/PG_VERSION)"; done
+}
+
+try_ansible() {
+  local n
+  use_machines ansible || return 0
+  trap 'status=$?; stop_load; remove_machines $status' EXIT
+  use_ansible
+  package_previous_release
+  for n in 1 2 3; do create_machine "$n"; done
+  unpack_playbook
+  prepare_inventory "$previous_package"
+
+  refuse_bad_input
+  install_first_site
+  check_installation
+  under_load "$FIRST" upgrade_cluster reboot_machines renew_certificates replace_primary add_second_site
+  lose_first_site
+  under_load "$SECOND" return_first_site
+  move_back
+  under_load "$FIRST" upgrade_postgresql
+}
