@@ -2,7 +2,7 @@
 - name: Register the machine in etcd again
   ansible.builtin.command:
     argv: ["{{ hellojohn_scripts }}/readmit-to-etcd", "{{ inventory_hostname }}"]
-  delegate_to: "{{ hellojohn_site_machines | reject('eq', inventory_hostname) | first }}"
+  delegate_to: "{{ hellojohn_site_machines | reject('eq', inventory_hostname) | first | default(inventory_hostname) }}"
   register: hellojohn_readmission
   changed_when: hellojohn_readmission.stdout != ''
 
