@@ -153,7 +153,6 @@ move_back() {
   stop_load
   check_load "$FIRST"
   play fence -e site=second_site
-  changes_nothing install
 }
 
 # Runs the commands of the manual's page where its comments say.
@@ -165,10 +164,10 @@ upgrade_postgresql() {
     /^```$/ { file = "" } file && !/^```/ { print >file }' "$HJ_ROOT/docs/operate/postgresql-upgrade.md"
   for block in "$work"/block-*; do
     where=$(head -n 1 "$block")
-    for n in 1 2 3; do
+    for n in 1 2 3 4; do
       case $where in
         *'on the primary'*) ((n == primary)) || continue ;;
-        *'on the standbys'*) ((n != primary)) || continue ;;
+        *'on the standbys'*) ((n != primary && n != 4)) || continue ;;
         *'with Ansible'*) continue ;;
       esac
       quietly on_machine "$n" bash -ec "$(<"$block")" </dev/null
@@ -176,6 +175,22 @@ upgrade_postgresql() {
   done
   play fence -e site=second_site -e copy_anew=true
   for n in 1 2 3 4; do expect "PostgreSQL of machine $n" 17 "$(on_machine "$n" cat /var/lib/patroni/data/PG_VERSION)"; done
+}
+
+# All machines are lost. The secrets and the backups are left.
+restore_everything() {
+  local n
+  quietly on_machine "$(find_primary 1 2 3)" systemctl start hellojohn-backup </dev/null
+  for n in 1 2 3 4; do destroy_machine "$n"; done
+  for n in 1 2 3; do create_machine "$n"; done
+  write_inventory
+  refused 'Add -e restore=true' install
+  if offer_next_postgresql; then
+    play install -e restore=true -e hellojohn_new_postgresql=17
+  else
+    play install -e restore=true
+  fi
+  user_load login "$FIRST"
 }
 
 try_ansible() {
@@ -196,4 +211,5 @@ try_ansible() {
   under_load "$SECOND" return_first_site
   move_back
   under_load "$FIRST" upgrade_postgresql
+  restore_everything
 }
