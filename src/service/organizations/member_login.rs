@@ -12,7 +12,9 @@ use hellojohn_domain::organizations::{
 use hellojohn_store::UnitOfWork;
 
 use super::{organization_not_found, organization_settings};
-use crate::access::{AccessPoint, AccessPolicy, AccessRefusal, AccessRequest, FactSource, Grant};
+use crate::access::{
+    AccessPoint, AccessPolicy, AccessRefusal, AccessRequest, FactSource, Grant, only_organization,
+};
 use crate::factors::SecondFactors;
 use crate::sessions::BrowserUser;
 use crate::{Code, Error, Principal, Result};
@@ -166,7 +168,12 @@ impl MemberLogin {
         work: &mut UnitOfWork,
         named: &OrganizationRef,
     ) -> Result<()> {
-        let (_, grant) = self.find_membership(work, named).await?;
+        let (found, grant) = self.find_membership(work, named).await?;
+        // The decision has an earlier refusal for a suspended or disabled organization.
+        let only = only_organization(&self.entry, &self.grant, self.client.as_deref());
+        if only.is_some_and(|own| own != found.organization.id) {
+            return Err(AccessRefusal::OrganizationLoginOnly.into());
+        }
         match self.decide(access, work, grant).await? {
             Err(refusal @ AccessRefusal::OrganizationLoginOnly) => Err(refusal.into()),
             Ok(()) | Err(_) => Ok(()),

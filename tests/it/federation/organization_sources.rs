@@ -171,6 +171,35 @@ async fn a_login_at_the_provider_of_an_organization_reaches_no_api_key_in_anothe
 }
 
 #[tokio::test]
+async fn a_login_at_the_provider_of_an_organization_leaves_no_other_in_any_status() {
+    const PAGE: &str = "/account/organization?tenant_id=acme";
+    let world = World::new().await;
+    world.furnish_apps("acme").await;
+    let (globex, provider) =
+        (world.add_globex_for_sources().await, FakeProvider::start(world.clock.clone()).await);
+    let own = json!({"organization": globex, "trustedEmailDomains": ["example.com"], "linkByEmail": true});
+    world.put_provider("corp", &provider, own).await;
+    let (ann, mut browser) = (world.make_user("ann@example.com", true).await, world.visitor());
+    browser.through(&provider, START).await;
+    world.add_organization_named("initech").await;
+    world.give_membership("initech", &ann, "billing").await;
+    let (page, leave) = (browser.open(PAGE).await, [("do", "leave"), ("organization", "initech")]);
+    for status in ["active", "suspended", "disabled"] {
+        let changed = world.at_organizations("PATCH", "/initech", json!({"status": status})).await;
+        assert_eq!(changed.status, 200, "{}", changed.text());
+        browser.submit(&page, &leave).await.shows(403, "does not meet the rules");
+        assert_eq!(world.stored_member_roles().await, ["billing", "member"], "{status}");
+    }
+    let access = world.login("acme", "ann@example.com").await.access;
+    let membership = format!("/v1/me/organizations/initech/members/{ann}");
+    let left = world.ask("DELETE", &membership, &access, Value::Null).await;
+    assert!(left.status.is_success(), "{}", left.text());
+    assert_eq!(world.stored_member_roles().await, ["member"]);
+    drop(browser);
+    world.end().await;
+}
+
+#[tokio::test]
 async fn the_provider_of_an_organization_makes_members_and_reaches_no_further() {
     let world = World::new().await;
     world.furnish_apps("acme").await;
