@@ -4,7 +4,7 @@
 //! For a new user it becomes the tenant's own invitation, and stays usable until the user has a login method or is removed.
 //! Where a mailed code is the only login method, the request that creates the account also logs in.
 
-use hellojohn_control::documents::{Client, Tenant};
+use hellojohn_control::documents::{Client, OrganizationSettings, Tenant};
 use hellojohn_control::{ClientId, TenantEntry};
 use hellojohn_crypto::secret::SecretString;
 use hellojohn_domain::accounts::email::Email;
@@ -38,6 +38,8 @@ use crate::{Code, Result};
 pub struct JoinOffer {
     pub organization: Organization,
     pub email: Email,
+    /// Whether the invitation gives the role `owner`.
+    pub makes_owner: bool,
     pub registration: JoinRegistration,
 }
 
@@ -74,7 +76,8 @@ impl RegistrationService {
         } else {
             JoinRegistration::Open
         };
-        Ok(Some(JoinOffer { organization, email: invitation.email, registration }))
+        let makes_owner = invitation.roles.iter().any(|role| role == OrganizationSettings::OWNER);
+        Ok(Some(JoinOffer { organization, email: invitation.email, makes_owner, registration }))
     }
 
     /// What the account loses if the user joins in this session.

@@ -206,10 +206,35 @@ async fn the_join_page_warns_of_the_cleaning_after_a_reset() {
             world.sql("UPDATE users SET password_reset_at = created_at").await;
         }
         let page = owner.open(&link).await;
-        page.shows(200, "Join the organization");
+        page.shows(200, "to become a member");
         assert_eq!(page.text().contains("other linked accounts"), is_reset);
         assert!(!page.text().contains(DROPS_PASSWORD));
     }
+    drop(owner);
+    mailing.end().await;
+}
+
+#[tokio::test]
+async fn the_join_page_leads_to_the_login_that_keeps_the_password() {
+    let mailing = Mailing::with_ways(json!({"logins": {"mailCode": true}, "organizations": {}})).await;
+    let (world, mut owner) = (&mailing.world, mailing.world.visitor());
+    register_and_confirm(&mailing, ADA).await;
+    world.add_organization_named("globex").await;
+    let invitation = json!({"email": ADA, "roles": ["owner"]});
+    assert_eq!(world.at_organizations("POST", "/globex/invitations", invitation).await.status, 201);
+    let token = mailing.sink.mails().pop().unwrap().token();
+    let (page, mail) = Box::pin(mailing.mail_after(owner.ask_for_code(ADA))).await;
+    owner.submit(&page, &[("code", &mail.unwrap().code())]).await;
+    let warning = owner.open(&format!("/join?token={token}")).await;
+    warning.shows(200, "to become an owner");
+
+    let login = owner.click(&warning, "Log in with my password").await;
+    owner.submit_login(&login, ADA).await;
+    let page = owner.open(&format!("/join?token={token}")).await;
+    assert!(!page.text().contains("Anyone could have created"), "{}", page.text());
+    owner.submit(&page, &[("token", &token), ("do", "join")]).await;
+    assert_eq!(world.stored_member_roles().await, ["owner"]);
+    assert_eq!(world.try_login("acme", ADA, PASSWORD).await.status, 200);
     drop(owner);
     mailing.end().await;
 }

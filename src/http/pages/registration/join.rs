@@ -206,7 +206,7 @@ async fn offer(
     };
     let places = [("organization", offer.organization.name.as_str()), ("email", offer.email.as_str())];
     let values = context! {
-        invited => fill(visit.language, "join_text", &places),
+        invited => fill(visit.language, if offer.makes_owner { "join_text_owner" } else { "join_text" }, &places),
         action => visit.link_to("join"),
         token => token.expose(),
         csrf_token => session.map(|(session, _)| visit.oauth.csrf_token(session.secret(), "")),
