@@ -74,9 +74,10 @@ async fn admit(
         parts.uri.query().unwrap_or_default().as_bytes()
     })
     .collect();
+    let token = sent["token"].as_str().unwrap_or_default();
     let access = match Box::pin(state.console.open_setup_link(
         page.tenant.slug(),
-        sent["token"].as_str().unwrap_or_default(),
+        token,
         &page.request.sessions(),
         requester.ip,
     ))
@@ -87,7 +88,16 @@ async fn admit(
                 status: StatusCode::BAD_REQUEST,
                 ..page.request.page(Some(&page.tenant), "link_dead_title")
             };
-            return Ok(dead.show_message(text(page.request.language, "setup_dead"))?);
+            let language = page.request.language;
+            if state.console.is_owner_setup_token(token) {
+                let back = page.request.link_to("account/organization");
+                return Ok(dead.show_link(
+                    text(language, "setup_dead_owner"),
+                    &back,
+                    text(language, "go_on"),
+                )?);
+            }
+            return Ok(dead.show_message(text(language, "setup_dead"))?);
         }
         access => access?,
     };

@@ -64,6 +64,11 @@ impl ConsoleService {
         self.tickets.seal(TicketPurpose::OwnerSetup, owner, self.stores.now().plus(OWNER_TOKEN_LIFE))
     }
 
+    /// Whether this is an owner's token, also one that no longer works.
+    pub fn is_owner_setup_token(&self, token: &str) -> bool {
+        self.tickets.open::<OwnerSetup>(TicketPurpose::OwnerSetup, token).is_some()
+    }
+
     /// The content of an owner's token that has not expired.
     pub(super) fn open_owner_token(&self, tenant: &Slug, token: &str) -> Option<OwnerSetup> {
         let ticket = self.tickets.open::<OwnerSetup>(TicketPurpose::OwnerSetup, token)?;

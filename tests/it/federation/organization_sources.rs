@@ -127,7 +127,7 @@ async fn check_token_of_owner(world: &World) {
     assert_eq!(owner.open(&url).await.answer.status, 400);
     world.sql("UPDATE organization_members SET roles = '{owner}'").await;
     change_globex(world, "PATCH", "", json!({"require": {"level": "mfa"}})).await;
-    assert_eq!(owner.open(&url).await.answer.status, 400);
+    owner.open(&url).await.shows(400, "only while your login can manage the organization");
     change_globex(world, "PATCH", "", json!({"require": null})).await;
     assert_eq!(owner.open(&url).await.answer.status, 200);
     world.clock.advance(Duration::from_secs(60 * 60));
