@@ -130,11 +130,11 @@ impl RegistrationService {
             self.0.limits.count_action(LimitedAction::Forgot, requester.ip, Some(account)).await?;
         }
         // After a failover, the logins that waited need the hashing threads.
-        let hash = match RequestScope::earlier_password_hash() {
+        let hash = match RequestScope::earlier_password_hash(&input.password) {
             Some(hash) => hash,
             None => PasswordHash::new(self.0.hashes.hash(tenant.slug.as_str(), password).await?),
         };
-        RequestScope::keep_password_hash(&hash);
+        RequestScope::keep_password_hash(&input.password, &hash);
         let now = self.0.clock.now();
         let id = UserId(rng::uuid(self.0.rng.as_ref()));
         let new = User::new(id, email, Some(hash), now);

@@ -8,6 +8,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Instant;
 
 use hellojohn_control::Slug;
+use hellojohn_crypto::secret::SecretString;
 use hellojohn_domain::accounts::user::PasswordHash;
 use hellojohn_tasks::{ErasedRequestScope, TaskContext};
 
@@ -38,8 +39,7 @@ struct RequestProgress {
     open_commits: u32,
     /// Each with the number of waits before it.
     steps: Vec<(&'static str, u8)>,
-    /// Also with the number of waits before it.
-    password_hash: Option<(PasswordHash, u8)>,
+    password_hash: Option<(SecretString, PasswordHash)>,
 }
 
 impl RequestScope {
@@ -94,16 +94,15 @@ impl RequestScope {
         taken.flatten().is_some()
     }
 
-    /// Keeps the hash of a new password for later runs, which get the same body. For a request with only one such password.
-    pub fn keep_password_hash(hash: &PasswordHash) {
-        Self::change(|progress| progress.password_hash = Some((hash.clone(), progress.waits)));
+    /// Keeps the hash of a new password for later runs, which get the same body.
+    pub fn keep_password_hash(password: &SecretString, hash: &PasswordHash) {
+        Self::change(|progress| progress.password_hash = Some((password.clone(), hash.clone())));
     }
 
-    /// The hash that an earlier run has kept.
-    pub fn earlier_password_hash() -> Option<PasswordHash> {
-        let kept =
-            Self::change(|progress| progress.password_hash.clone().filter(|kept| kept.1 < progress.waits));
-        kept.flatten().map(|(hash, _)| hash)
+    /// The hash that an earlier run has kept for this password.
+    pub fn earlier_password_hash(password: &SecretString) -> Option<PasswordHash> {
+        let kept = Self::change(|progress| progress.password_hash.clone()).flatten();
+        kept.filter(|(own, _)| own == password).map(|(_, hash)| hash)
     }
 
     /// The arrival of the running request, if it has waited for a database. A client that sends slowly gains nothing by it.
@@ -222,5 +221,16 @@ mod tests {
         watch.open(None, None);
         assert!(waiting.await.is_some());
         assert_eq!(waited_since().await, Some(arrived));
+    }
+
+    #[tokio::test]
+    async fn a_kept_hash_serves_only_its_own_password() {
+        let (own, other) = (SecretString::from("own"), SecretString::from("other"));
+        let hash = PasswordHash::new("$argon2id$own".to_owned());
+        let found = RequestScope::enter(Some(RequestScope::new(Instant::now())), async {
+            RequestScope::keep_password_hash(&own, &hash);
+            [&own, &other].map(RequestScope::earlier_password_hash)
+        });
+        assert_eq!(found.await, [Some(hash.clone()), None]);
     }
 }
