@@ -43,6 +43,29 @@ async fn an_address_that_nobody_vouches_for_is_confirmed_by_a_code_in_the_sessio
     mailing.end().await;
 }
 
+/// Anyone who reads the mailbox can make a later link, so its session does not show who chose the password.
+#[tokio::test]
+async fn only_a_link_from_before_the_verification_shows_the_accounts_creator() {
+    const KNOWN: &str = "SELECT count(*) FROM users WHERE owner_is_known";
+    let mailing = Mailing::new().await;
+    let world = &mailing.world;
+    let (provider, mut ann) = (world.provided().await, world.visitor());
+    let (_, mail) = Box::pin(mailing.mail_after(world.register("acme", "ann@example.com"))).await;
+    let token = mail.unwrap().token();
+    let action = ann.open(&format!("/verify-email?token={token}")).await.action();
+    let form = [("token", token.as_str())];
+    assert_eq!(ann.post(&action, &[], &form).await.answer.status, 200);
+    assert_eq!(ann.through(&provider, START).await.answer.status, 200);
+
+    assert_eq!(ann.post(&action, &[], &form).await.answer.status, 200);
+    assert_eq!((world.count(VERIFIED).await, world.count(KNOWN).await), (1, 0));
+    assert_eq!(world.sql("UPDATE identities SET address_verified = false").await, 1);
+    assert_eq!(ann.post(&action, &[], &form).await.answer.status, 200);
+    assert_eq!(world.count(KNOWN).await, 1);
+    drop(ann);
+    mailing.end().await;
+}
+
 /// Support confirms the address for its owner. The stranger who made the account must not take it along.
 #[tokio::test]
 async fn a_link_that_proved_nothing_moves_no_confirmed_address() {
