@@ -1,4 +1,4 @@
-//! Who may change an account, and which actors may reach its rights. It follows `docs/manage/users.md` and
+//! Who may change an account, and which actors may reach its rights. It follows `docs/develop/accounts.md` and
 //! `docs/login/organizations.md`. Nothing here calls the product.
 
 use std::collections::{BTreeMap, BTreeSet};

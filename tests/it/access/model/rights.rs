@@ -1,5 +1,5 @@
-//! What a credential may do, by `docs/connect/grants.md`, `docs/connect/apis.md` and `docs/login/rules.md`. Nothing here calls
-//! the product. Times are in seconds.
+//! What a credential may do, by `docs/develop/access-model.md` and the pages that it links. Nothing here calls the product.
+//! Times are in seconds.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
