@@ -8,6 +8,7 @@ mod api_key_rows;
 mod audience_rows;
 mod dpop_rows;
 mod drivers;
+mod moved_rows;
 mod organization_rows;
 mod password_grant_rows;
 mod password_hook_rows;

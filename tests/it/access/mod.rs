@@ -24,6 +24,7 @@ use serde_json::{Value, json};
 
 use crate::federation::company::CompanyProvider;
 use crate::harness::stand_ins::smtp::Received;
+use crate::login::authenticator::SoftPasskey;
 use crate::oauth::{ASK, CALLBACK, encoded, with};
 use crate::world::mailing::Mailing;
 use crate::world::page_browser::PageBrowser;
@@ -78,6 +79,16 @@ impl World {
         let made = self.ask("POST", "/v1/admin/users", &self.root(), user).await;
         assert_eq!(made.status, 201, "{}", made.text());
         text_of(&made.json()["user"], "id")
+    }
+
+    /// An account from another system, with a passkey and no password. Returns its id.
+    async fn import_with_passkey(&self, email: &str, former_id: &str, passkey: &SoftPasskey) -> String {
+        let user = json!({"email": email, "email_verified": true, "passkeys": [passkey.to_import()],
+            "custom": {"former_id": former_id}});
+        let body = json!({"tenant_id": "acme", "users": [user]});
+        let imported = self.ask("POST", "/v1/admin/users/import", &self.root(), body).await.json();
+        assert_eq!(imported["results"][0]["status"], "created", "{imported}");
+        text_of(&imported["results"][0], "id")
     }
 
     pub(crate) async fn id_of(&self, email: &str) -> String {

@@ -57,6 +57,8 @@ pub(super) struct Standing {
     pub(super) is_totp_proven: bool,
     /// Who knows the present password.
     pub(super) password: Option<(Actor, String)>,
+    /// Its id in the system from which it was imported.
+    pub(super) former_id: Option<String>,
     /// The organizations in which `partner` has a consent. `None` is a login without one.
     pub(super) consents: BTreeSet<Option<String>>,
 }

@@ -7,7 +7,7 @@ use super::accounts::Author;
 use super::cast::{Company, Network};
 use super::changes::Change;
 use super::facts::StoredAccount;
-use super::rights::{Credential, Kind, MANAGE, Names, REPORTS, Rules, Terms, names};
+use super::rights::{Credential, Kind, MANAGE, MOVED, Names, REPORTS, Rules, Terms, names};
 use super::stage::{Agreement, Stage};
 use super::step::{Action, Step};
 use crate::access::ACME;
@@ -204,6 +204,13 @@ impl Stage<'_> {
     /// `model` is the refresh token, or the access token where there is none.
     async fn keep_tokens(&mut self, model: &Credential, tokens: TokenPair, target: Option<&str>) {
         let claims = tokens.claims();
+        let standing = self.rules.standings.get(&model.account);
+        if let Some(former_id) = standing.and_then(|standing| standing.former_id.as_ref()) {
+            let subject = if model.client == MOVED { former_id } else { &model.account };
+            if claims.sub != *subject {
+                self.faults.push(format!("issued for the subject {}, expected {subject}", claims.sub));
+            }
+        }
         let mut of_access = Terms {
             amr: claims.amr.iter().cloned().collect(),
             auth_time: claims.auth_time.unwrap_or(model.terms.auth_time),

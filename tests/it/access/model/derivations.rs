@@ -6,7 +6,7 @@ use super::accounts::Author;
 use super::cast::Company;
 use super::credentials::{Attempt, Held, Issued};
 use super::logins::{Login, code_in};
-use super::rights::{AuthRequest, Credential, Kind, PROD, Rules, Switch};
+use super::rights::{AuthRequest, Credential, Kind, MOVED, PROD, Rules, Switch};
 use super::stage::{SESSION_COOKIE, Stage, pick};
 use super::step::{Action, Step};
 use crate::access::forward_auth::enter_site;
@@ -107,10 +107,19 @@ fn client_params(client: &'static str) -> Vec<(&'static str, &'static str)> {
 
 pub(super) fn request_params(step: &Step) -> Vec<(&'static str, &'static str)> {
     let AuthRequest(client, scope, resources) = step.request;
-    let mut params = client_params(client);
-    params.push(("scope", scope));
-    params.extend(resources.iter().map(|url| ("resource", *url)));
-    params.extend(step.company.organization().map(|slug| ("organization", slug)));
+    let (mut params, is_moved) = (client_params(client), client == MOVED);
+    match step.company.organization() {
+        Some(slug) if is_moved => {
+            let with_organization: &'static str = format!("{scope} organization:{slug}").leak();
+            params.push(("scope", with_organization));
+        }
+        Some(slug) => params.extend([("scope", scope), ("organization", slug)]),
+        None => params.push(("scope", scope)),
+    }
+    for (position, url) in resources.iter().enumerate() {
+        // Only `resource` may be repeated.
+        params.push((if is_moved && position == 0 { "audience" } else { "resource" }, *url));
+    }
     params
 }
 

@@ -2,8 +2,8 @@
 
 use super::cast::Network;
 use super::rights::{
-    ACCESS_LIFE, AuthRequest, Credential, Kind, MANAGE, MAX_AGE, Names, PROD, Rules, Switch, TEST, Terms,
-    is_privileged, names,
+    ACCESS_LIFE, AuthRequest, Credential, Kind, MANAGE, MAX_AGE, MOVED, Names, PROD, Rules, Switch, TEST,
+    Terms, is_privileged, names,
 };
 use super::step::Step;
 
@@ -35,7 +35,7 @@ impl Step {
         self.company
             .organization()
             .or(chosen)
-            .filter(|_| matches!(client, "web" | "partner"))
+            .filter(|_| matches!(client, "web" | "partner" | MOVED))
             .map(str::to_owned)
     }
 }
@@ -205,6 +205,9 @@ impl Rules {
     ) -> Option<Credential> {
         let AuthRequest(client, scope, resources) = step.request;
         let (mut scope, audience) = (names(scope), names(&resources.join(" ")));
+        if client == MOVED && step.company.organization().is_some() {
+            scope.insert("organization".to_owned());
+        }
         let allowed = self.scopes_at_any(client, &audience);
         // An agent gets the scopes that it may have. Every client goes on without `offline_access` (OpenID Connect Core §11).
         scope.retain(|name| allowed.contains(name) || client != "agent" && name != "offline_access");

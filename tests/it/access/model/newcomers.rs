@@ -26,6 +26,8 @@ pub(super) enum FirstLogin {
     TermsApi,
     TermsPage,
     InvitationPasskey,
+    /// An import creates the account, with a passkey and a former id.
+    ImportedPasskey,
     PasswordHook,
     /// The link of an organization's invitation, at a client with codes only.
     JoinLink,
@@ -36,13 +38,14 @@ pub(super) enum FirstLogin {
 }
 
 impl FirstLogin {
-    pub(super) const ALL: [Self; 12] = [
+    pub(super) const ALL: [Self; 13] = [
         Self::RecoveryLink,
         Self::DemandedPasswordApi,
         Self::DemandedPasswordPage,
         Self::TermsApi,
         Self::TermsPage,
         Self::InvitationPasskey,
+        Self::ImportedPasskey,
         Self::PasswordHook,
         Self::JoinLink,
         Self::SignUpApi,
@@ -62,7 +65,7 @@ impl FirstLogin {
             Self::RecoveryLink => ("pwd mca mfa", None),
             Self::DemandedPasswordApi | Self::TermsApi | Self::PasswordHook => ("pwd", None),
             Self::DemandedPasswordPage | Self::TermsPage => ("pwd otp mfa", None),
-            Self::InvitationPasskey => ("pop mfa", None),
+            Self::InvitationPasskey | Self::ImportedPasskey => ("pop mfa", None),
             Self::JoinLink | Self::SignUpApi | Self::SignUpPage => ("otp", None),
             Self::MfaSetup => ("pwd", Some(Widening::FactorSetUp)),
             Self::Staying => ("pwd", Some(Widening::StayLoggedIn)),
@@ -70,7 +73,16 @@ impl FirstLogin {
     }
 }
 
+fn former_id_of(email: &str) -> String {
+    format!("auth0|{email}")
+}
+
 impl Stage<'_> {
+    /// The passkey that the present step has given to its actor.
+    fn newest_passkey(&self) -> SoftPasskey {
+        SoftPasskey::new(u8::try_from(self.passkeys.len() - 1).unwrap())
+    }
+
     /// Sets up TOTP, and returns an unused code.
     async fn enrol_newcomer(&self, email: &str) -> String {
         let world = self.world;
@@ -154,8 +166,12 @@ impl Stage<'_> {
             }
             FirstLogin::InvitationPasskey => {
                 let token = Box::pin(world.shown_invitation_token(email)).await;
-                let passkey = SoftPasskey::new(u8::try_from(self.passkeys.len() - 1).unwrap());
-                Box::pin(browser.join_with_passkey(&token, &passkey)).await;
+                Box::pin(browser.join_with_passkey(&token, &self.newest_passkey())).await;
+            }
+            FirstLogin::ImportedPasskey => {
+                let passkey = self.newest_passkey();
+                Box::pin(world.import_with_passkey(email, &former_id_of(email), &passkey)).await;
+                Box::pin(browser.show_passkey(&passkey)).await;
             }
             FirstLogin::JoinLink => {
                 let slug = format!("joined-{}", self.rules.step);
@@ -188,7 +204,7 @@ impl Stage<'_> {
         let step = &Step { company: Company::Corp, network: Network::Office, ..*step };
         self.servers.traffic.come_from(step.network);
         let (email, began) = (format!("newcomer-{}@example.com", self.rules.step), self.rules.now);
-        if login == FirstLogin::InvitationPasskey {
+        if matches!(login, FirstLogin::InvitationPasskey | FirstLogin::ImportedPasskey) {
             self.passkeys.push(step.actor);
         } else if !login.is_sign_up() && login != FirstLogin::PasswordHook {
             self.world.make_user(&email, true).await;
@@ -204,6 +220,9 @@ impl Stage<'_> {
         // The helper for a recovery link has made a user of the help desk.
         if let Some(support) = self.account_with(&format!("support.{email}")) {
             self.rules.standing(&support).by_hand.insert(TENANT.to_owned(), names(SUPPORT));
+        }
+        if login == FirstLogin::ImportedPasskey {
+            self.rules.standing(&id).former_id = Some(former_id_of(&email));
         }
         self.passwords.retain(|(_, account, _)| *account != id);
         let predict = |rules: &Rules, _: Option<&str>| {

@@ -14,6 +14,8 @@ pub(super) const PROD: &str = "https://prod.example";
 pub(super) const TEST: &str = "https://test.example";
 /// A client for the group `staff`. It is the default audience of `web` and `script`.
 pub(super) const REPORTS: &str = "reports";
+/// A client that has moved here. It receives former subjects, and names an API by `audience` and an organization by Keycloak's scope.
+pub(super) const MOVED: &str = "moved";
 /// The scope that reaches only the organization of its token.
 pub(super) const MANAGE: &str = "organizations:manage";
 pub(super) const ACCESS_LIFE: i64 = 900;
@@ -182,7 +184,7 @@ pub(super) struct OpenInvitation {
 type Revocation = Rc<dyn Fn(&Credential) -> bool>;
 
 /// The state of the model. The clients are `web`, the third party `partner`, the proxy `app`, `agent`, `script` and the services
-/// `robot` and `relay`. The confidential `shop` keeps its refresh tokens. Only `web` and `partner` have organizations.
+/// `robot` and `relay`. The confidential `shop` keeps its refresh tokens. Only `web`, `partner` and [`MOVED`] have organizations.
 #[derive(Clone, Default)]
 pub(super) struct Rules {
     pub(super) now: i64,
@@ -236,6 +238,7 @@ impl Rules {
             "shop" | "agent" => "openid offline_access",
             "partner" => "openid offline_access organizations:manage account",
             "app" | "script" => "openid account",
+            MOVED => "openid organization",
             "robot" => "email",
             TEST if self.has(Switch::WriteScope) => "read write",
             "relay" | TEST | PROD => "read",

@@ -22,7 +22,7 @@ use super::rights::Switch::{
     EndsWithSession, GlobexMfa, GrantException, PrivilegedScopes, ProdApi, ProdInOffice, RefusingHook,
     SelfEmailChange, ShortLifetime, TenantInOffice, WriteScope,
 };
-use super::rights::{AuthRequest, PROD, TEST};
+use super::rights::{AuthRequest, MOVED, PROD, TEST};
 use super::sources::ScimStep;
 use super::step::{Action, Step};
 use super::users::UserStep::{
@@ -40,6 +40,7 @@ const OF_AGENT: AuthRequest = AuthRequest("agent", "openid read", &[TEST]);
 const OF_PROXY: AuthRequest = AuthRequest("app", "openid", &[]);
 const OF_SHOP: AuthRequest = AuthRequest("shop", "openid", &[]);
 const OF_PARTNER: AuthRequest = AuthRequest("partner", "openid account", &[]);
+const OF_MOVED: AuthRequest = AuthRequest(MOVED, "openid", &[]);
 const MANAGING: AuthRequest = AuthRequest("web", "openid organizations:manage", &[]);
 const STAFF: Change = Role("staff");
 
@@ -134,6 +135,14 @@ pub(super) fn scenes_of_grants() -> Vec<Vec<Step>> {
     vec![
         [FirstLogin::ALL.map(|login| Step::plain(Action::First(login))).as_slice(), &[code(PRIVILEGED)]]
             .concat(),
+        // Only one client knows an imported user by her former id. Its `audience` opens no API that refuses her.
+        vec![
+            Step::plain(Action::First(FirstLogin::ImportedPasskey)),
+            derive(Code),
+            code(AuthRequest(MOVED, "read", &[PROD])),
+            code(AuthRequest(MOVED, "openid read", &[TEST])),
+            derive(RefreshGrant),
+        ],
         // A password does not renew the session of a provider.
         vec![
             login(SocialExchange).off(),
@@ -474,6 +483,17 @@ pub(super) fn scenes_of_accounts() -> Vec<Vec<Step>> {
             user(Invite).by(Cy).about(Dan).at(Initech),
             derive(RefreshGrant).by(Cy).at(Initech),
             user(Leave).by(Cy).at(Globex),
+        ],
+        // Keycloak's scope names an organization. The user must be a member, and pass its login rule.
+        vec![
+            page.by(Bob),
+            derive(Code).by(Bob).at(Initech).asking(OF_MOVED),
+            page.by(Cy),
+            derive(Code).by(Cy).at(Globex).asking(OF_MOVED),
+            derive(RefreshGrant).by(Cy),
+            admin(Turn(GlobexMfa)),
+            derive(Code).by(Cy).at(Globex).asking(OF_MOVED),
+            admin(Turn(GlobexMfa)).off(),
         ],
         // A first party switches between organizations. A third party stays in one, and needs a consent for each.
         vec![

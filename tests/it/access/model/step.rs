@@ -11,7 +11,7 @@ use super::derivations::Derivation;
 use super::logins::Login;
 use super::machines::MachineStep;
 use super::newcomers::FirstLogin;
-use super::rights::{AuthRequest, PROD, Switch, TEST};
+use super::rights::{AuthRequest, MOVED, PROD, Switch, TEST};
 use super::sources::ScimStep;
 use super::users::UserStep;
 
@@ -238,8 +238,15 @@ fn steps(
 /// chains.
 pub(super) fn stories(length: usize) -> impl Strategy<Value = Vec<Step>> {
     let actions = some_of(Action::all().into_iter().map(|action| (action.weight(), action)).collect());
-    let clients =
-        some_of(vec![(5, "web"), (7, "partner"), (2, "shop"), (1, "agent"), (1, "script"), (1, "app")]);
+    let clients = some_of(vec![
+        (5, "web"),
+        (7, "partner"),
+        (2, "shop"),
+        (2, MOVED),
+        (1, "agent"),
+        (1, "script"),
+        (1, "app"),
+    ]);
     let cast = (subsequence(Actor::ALL.to_vec(), 2..=3), subsequence(Company::ALL.to_vec(), 2..=3));
     (actions, clients, cast).prop_flat_map(move |(actions, clients, (actors, companies))| {
         proptest::collection::vec(steps(&actions, &clients, actors, companies), length)

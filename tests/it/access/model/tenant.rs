@@ -11,7 +11,7 @@ use super::cast::{Company, Network, RoleSource};
 use super::credentials::GATEWAY_PASSWORD;
 use super::derivations::AGENT;
 use super::grants::{BROWSER_LIFE, STAY_LIFE};
-use super::rights::{MANAGE, MAX_AGE, PROD, REPORTS, Rules, Switch, TEST};
+use super::rights::{MANAGE, MAX_AGE, MOVED, PROD, REPORTS, Rules, Switch, TEST};
 use super::stage::{Agreement, Servers, Stage};
 use super::traffic::Traffic;
 use crate::access::forward_auth::SITE;
@@ -128,7 +128,8 @@ impl<'a> Stage<'a> {
 
     async fn add_applications(&mut self) {
         let world = self.world;
-        let scopes = ["account", MANAGE, "sys:admin", "read", "write"].map(|name| json!({"name": name}));
+        let scopes = ["account", MANAGE, "sys:admin", "organization", "read", "write"]
+            .map(|name| json!({"name": name}));
         world.add_scopes("acme", json!(scopes)).await;
         let saml = json!({"entity_id": "wiki", "acs_urls": ["https://wiki.example/acs"]});
         world.put_client("acme", "wiki", json!({"saml": saml, "providers": METHODS})).await;
@@ -161,6 +162,10 @@ impl<'a> Stage<'a> {
                 json!({"client_type": "confidential", "grant_types": ["authorization_code", "refresh_token"],
                 "password_api": false, "rotate_refresh_tokens": false})
             }
+            MOVED => {
+                json!({"grant_types": grants, "password_api": false, "organizations": "optional", "keycloak_profile": true,
+                "exceptions": {"former_subject": true, "audience_parameter": true}})
+            }
             "app" => json!({"proxy": {"origins": [SITE]}, "first_party": true}),
             "agent" => json!({"metadata_url": AGENT, "password_api": false}),
             "relay" => json!({"client_type": "confidential", "grant_types": ["token_exchange"]}),
@@ -176,7 +181,7 @@ impl<'a> Stage<'a> {
 
     /// The clients come first, because an API cannot be deleted while one lists it.
     async fn write_apis(&self, rules: &Rules) {
-        for name in ["web", "partner", "shop", "app", "agent", "script", "robot", "relay"] {
+        for name in ["web", "partner", "shop", MOVED, "app", "agent", "script", "robot", "relay"] {
             Box::pin(self.write_client(rules, name)).await;
         }
         let test = json!({"resource": TEST, "scopes": rules.scopes_of(TEST), "everybody": true, "clients": ["relay"]});
