@@ -107,7 +107,7 @@ struct FixedMembers {
     #[schemars(with = "Vec<String>")]
     claims_supported: [&'static str; 18],
     #[schemars(with = "Vec<String>")]
-    ui_locales_supported: [&'static str; 2],
+    ui_locales_supported: [&'static str; 5],
     claims_parameter_supported: bool,
     request_parameter_supported: bool,
     // Absent would mean true (OpenID Connect Discovery §3).
@@ -155,7 +155,8 @@ const FIXED_MEMBERS: FixedMembers = FixedMembers {
         "locale",
         "updated_at",
     ],
-    ui_locales_supported: ["en", "es"],
+    // The built-in languages. The state machine knows no file that an operator has added on a node.
+    ui_locales_supported: ["en", "es", "de", "fr", "pt"],
     claims_parameter_supported: false,
     request_parameter_supported: false,
     request_uri_parameter_supported: false,

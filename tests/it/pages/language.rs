@@ -1,9 +1,12 @@
 //! The language of pages and mails.
 
+use hellojohn_texts::Language;
+use serde_json::json;
+
 use crate::oauth::{ASK, with};
 use crate::world::mailing::Mailing;
 use crate::world::page_browser::VisitedPage;
-use crate::world::{PASSWORD, World};
+use crate::world::{PASSWORD, World, call};
 
 const ANN: &str = "ann@example.com";
 
@@ -36,6 +39,15 @@ async fn the_switch_chooses_the_language_of_the_whole_way() {
     let consent = ann.follow(&asked).await;
     assert_eq!((consent.url.path(), language(&consent).as_str()), ("/consent", "es"));
     assert_eq!(language(&switch(&mut ann, &consent, "en").await), "en");
+    world.end().await;
+}
+
+#[tokio::test]
+async fn discovery_lists_every_built_in_language() {
+    let world = World::new().await;
+    let discovery = world.send(call("GET", "/.well-known/openid-configuration", None, "")).await.json();
+    let tags: Vec<&str> = Language::all().map(Language::tag).collect();
+    assert_eq!(discovery["ui_locales_supported"], json!(tags));
     world.end().await;
 }
 

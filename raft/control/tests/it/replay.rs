@@ -53,8 +53,13 @@ fn as_of_format_4(document: &str) -> String {
 /// The release of format 5 lacks the device grant.
 fn as_of_format_5(document: &str) -> String {
     let is_old = |part: &&str| !part.starts_with(r#""device_authorization_endpoint":"#);
-    let document = document.replace(r#","urn:ietf:params:oauth:grant-type:device_code""#, "");
+    let document = as_of_format_7(document).replace(r#","urn:ietf:params:oauth:grant-type:device_code""#, "");
     document.split(',').filter(is_old).collect::<Vec<_>>().join(",")
+}
+
+/// The releases up to format 7 list two languages.
+fn as_of_format_7(document: &str) -> String {
+    document.replace(r#""es","de","fr","pt"]"#, r#""es"]"#)
 }
 
 fn served(view: &View, as_released: AsReleased) -> Sha256 {
@@ -111,12 +116,12 @@ fn a_log_of_format_5_leads_to_the_state_that_it_led_to() {
 
 #[test]
 fn a_log_of_format_6_leads_to_the_state_that_it_led_to() {
-    let (format, refusals) = replay(include_str!("../../testdata/log-7ca35b4c.jsonl"), str::to_owned);
+    let (format, refusals) = replay(include_str!("../../testdata/log-7ca35b4c.jsonl"), as_of_format_7);
     assert_eq!((format, refusals.len()), (6, 15), "{refusals:?}");
 }
 
 #[test]
 fn a_log_of_format_7_leads_to_the_state_that_it_led_to() {
-    let (format, refusals) = replay(include_str!("../../testdata/log-69e3a278.jsonl"), str::to_owned);
+    let (format, refusals) = replay(include_str!("../../testdata/log-69e3a278.jsonl"), as_of_format_7);
     assert_eq!((format, refusals.len()), (7, 9), "{refusals:?}");
 }
