@@ -43,7 +43,7 @@ impl OAuthService {
         };
         let (view, now) = (self.0.plane.view(), self.0.clock.now());
         let proof = ProvenKey::of_client(&requester.dpop, &view, entry, &machine.client, now)?;
-        let resources: Vec<String> = params.resources().map(str::to_owned).collect();
+        let resources: Vec<String> = params.resources_of(&machine.client).map(str::to_owned).collect();
         let mut grant = grant.clone().for_token(entry, &machine.client, &resources)?;
         if let Some(wanted) = scope::parse_scope(params.get("scope"))? {
             if let Some(more) = wanted.iter().find(|name| !grant.scope().contains(name)) {

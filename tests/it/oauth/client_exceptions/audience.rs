@@ -79,3 +79,24 @@ async fn a_device_names_its_api_by_audience() {
     drop(ann);
     world.end().await;
 }
+
+#[tokio::test]
+async fn an_organizations_key_is_refused_for_the_audience_of_another_api() {
+    let world = World::new().await;
+    Box::pin(world.offer_organization_keys()).await;
+    world.add_organization_named("globex").await;
+    let (id, secret) = Box::pin(world.make_organization_key("globex")).await;
+    let (header, own_api) = (basic(&id, &secret), "https://orders.example");
+    for (is_on, audience, error) in
+        [(false, OTHER_API, None), (true, own_api, None), (true, OTHER_API, Some("invalid_target"))]
+    {
+        world.put_client("acme", "web", json!({"exceptions": {"audience_parameter": is_on}})).await;
+        let form = [("grant_type", "client_credentials"), ("audience", audience)];
+        let response = world.form("/oauth2/token", &[("authorization", header.as_str())], &form).await;
+        assert_eq!(response.json()["error"].as_str(), error, "{audience}");
+        if error.is_none() {
+            assert_eq!(audience_of(&response), own_api);
+        }
+    }
+    world.end().await;
+}
