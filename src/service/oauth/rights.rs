@@ -39,6 +39,12 @@ pub struct UserRights {
     pub permissions: Vec<String>,
 }
 
+/// Without a session the subject is a client, whose name can look like the id of a user.
+fn user_of_token(token: &Introspection) -> Option<UserId> {
+    let subject = token.sid.as_ref().and(token.sub.as_deref())?;
+    Some(user_of_subject(token.tid.as_deref()?, subject))
+}
+
 impl OAuthService {
     /// Introspects an access token, and finds its rights. `None` if it is not active, or needs a DPoP proof.
     ///
@@ -51,12 +57,16 @@ impl OAuthService {
         token: &str,
         permission: Option<&str>,
     ) -> Result<Option<(Introspection, TokenRights)>> {
-        let token = self.introspect(hint, caller, token).await?;
+        let mut token = self.introspect(hint, caller, token).await?;
         // A refresh token has no type. The caller would take it for an access token.
         if !token.active || token.token_type.is_none() || check_bearer_use(token.cnf.is_some()).is_err() {
             return Ok(None);
         }
         let rights = self.read_token_rights(&token, permission).await?;
+        // The caller passes it to `GetUserPermissions`, which knows no former subject.
+        if let Some(user) = user_of_token(&token) {
+            token.sub = Some(user.to_string());
+        }
         Ok(Some((token, rights)))
     }
 
@@ -69,9 +79,6 @@ impl OAuthService {
         let view = self.0.plane.view();
         let entry = token.tid.as_deref().and_then(|tid| view.tenant(&Slug::parse(tid).ok()?));
         let client = entry.zip(token.client_id.as_deref()).and_then(|(entry, id)| entry.clients.get(id));
-        // Without a session the subject is a client, whose name can look like the id of a user.
-        let subject = token.sid.as_ref().and(token.sub.as_deref());
-        let user = token.tid.as_deref().zip(subject).map(|(tenant, sub)| user_of_subject(tenant, sub));
         let (Some(entry), Some(client)) = (entry, client) else { return Ok(TokenRights::default()) };
         // An organization's key has neither the roles of a user nor those of its client.
         if token.sub.as_deref().and_then(OrganizationKey::id_in_subject).is_some() {
@@ -80,7 +87,7 @@ impl OAuthService {
         }
         let scope = token.scope.as_deref().unwrap_or_default();
         let scope: Vec<ScopeName> = scope.split(' ').filter_map(|name| ScopeName::parse(name).ok()).collect();
-        let Some(user) = user else {
+        let Some(user) = user_of_token(token) else {
             let roles = visible_roles(&service_roles(&entry.tenant, client), &entry.tenant, client);
             return Ok(TokenRights { roles: without_reserved(roles), ..TokenRights::default() });
         };

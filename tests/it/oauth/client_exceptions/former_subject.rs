@@ -1,5 +1,6 @@
 //! `exceptions.former_subject`.
 
+use hellojohn_service::oauth::{IntrospectionCaller, TenantHint};
 use serde_json::{Value, json};
 
 use crate::oauth::backchannel::LogoutListener;
@@ -67,6 +68,9 @@ async fn a_client_with_the_exception_sees_the_former_id_wherever_it_sees_a_subje
         let state = world.form("/oauth2/introspect", &as_server, &[("token", token.as_str())]).await;
         assert_eq!(state.json()["sub"], SUBJECT);
     }
+    let (hint, caller) = (TenantHint::default(), IntrospectionCaller::Operator);
+    let by_grpc = Box::pin(world.state.oauth.verify_token(&hint, &caller, &access, None)).await;
+    assert_eq!(by_grpc.unwrap().unwrap().0.sub.as_ref(), Some(&id), "gRPC names users by their id");
     let claims = json!({"id_token": {"sub": {"value": SUBJECT}}}).to_string();
     for expected in [("id_token_hint", id_token.as_str()), ("claims", claims.as_str())] {
         world.auth_code(&cookie, &with(&ASK, &[("client_id", "server"), ("prompt", "none"), expected])).await;
