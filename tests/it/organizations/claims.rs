@@ -101,6 +101,10 @@ async fn keycloaks_scope_names_the_organization() {
         }
     }
 
+    let selecting = with(&ASK, &[("scope", "openid organization:globex"), ("prompt", "select_account")]);
+    let response = world.authorize(&cookie, &selecting).await;
+    assert!(response.header("location").is_some_and(|to| to.contains("login?")), "{response:?}");
+
     world.put_client("acme", "app", json!({"exceptions": {"password_grant": true}})).await;
     let login = [
         ("grant_type", "password"),

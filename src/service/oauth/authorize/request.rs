@@ -132,7 +132,7 @@ impl AuthorizationRequest {
             nonce: nonce.map(str::to_owned),
             challenge: parse_challenge(params, client)?,
             dpop_jkt: parse_dpop_jkt(params, client)?,
-            prompt: parse_prompt(params, client)?,
+            prompt: parse_prompt(params, &tenant_client.entry, client)?,
             max_age: longest_login_age(Some(client), max_age, is_privileged),
             is_privileged,
             two_factors: parse_two_factors(params, &asked)?,
@@ -262,9 +262,9 @@ fn parse_dpop_jkt(params: &Params, client: &Client) -> Result<Option<String>> {
     }
 }
 
-fn parse_prompt(params: &Params, client: &Client) -> Result<Prompt> {
-    let leaves_choice =
-        client.organizations != ClientOrganizations::Off && params.get("organization").is_none();
+fn parse_prompt(params: &Params, entry: &TenantEntry, client: &Client) -> Result<Prompt> {
+    let leaves_choice = client.organizations != ClientOrganizations::Off
+        && matches!(parse_login_organization(params, entry, client), Ok(None));
     let mut prompt = Prompt::default();
     for name in params.get("prompt").unwrap_or_default().split(' ').filter(|name| !name.is_empty()) {
         match name {
