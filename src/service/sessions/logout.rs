@@ -1,5 +1,7 @@
 //! Log out: ends the sessions of the presented tokens.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use hellojohn_control::Slug;
 use hellojohn_control::documents::Tenant;
 use hellojohn_crypto::opaque_token::OpaqueToken;
@@ -14,11 +16,11 @@ use crate::sessions::Sessions;
 use crate::tokens::authenticator::{TokenUser, token_user_of};
 use crate::{Code, Principal, Result};
 
-/// The tokens of a logout. Both are optional and may have expired.
+/// The tokens of a logout. All are optional and may have expired.
 #[derive(Debug, Clone, Default)]
 pub struct LogoutTokens {
-    /// A refresh token of the session, used or not.
-    pub refresh_token: Option<SecretString>,
+    /// The refresh tokens of the body and of the cookie, used or not.
+    pub refresh_tokens: Vec<SecretString>,
     /// An access token, as sent.
     pub bearer: Option<SecretString>,
 }
@@ -30,14 +32,19 @@ impl Sessions {
     /// `storage_unavailable`: some of it may not have ended; repeat the request.
     pub async fn logout(&self, requester: &Requester, logout: &LogoutTokens) -> Result<()> {
         let bearer = logout.bearer.as_ref();
-        let mut to_deny = bearer.and_then(|token| self.0.authenticator.read_token_user(token.expose()).ok());
-        if let Some(token) = &logout.refresh_token
-            && let Ok(token) = OpaqueToken::parse(token.expose())
-        {
-            self.end_session_of(requester, &token, &mut to_deny).await?;
-        }
-        if let Some(token_user) = &to_deny {
-            self.deny_access_token(requester, token_user).await?;
+        let access = bearer.and_then(|token| self.0.authenticator.read_token_user(token.expose()).ok());
+        let refresh: Vec<OpaqueToken> = logout
+            .refresh_tokens
+            .iter()
+            .filter_map(|token| OpaqueToken::parse(token.expose()).ok())
+            .collect();
+        let mut tenants: BTreeSet<&Slug> = refresh.iter().map(OpaqueToken::tenant).collect();
+        tenants.extend(access.as_ref().map(|token_user| &token_user.tenant));
+        let view = self.0.plane.view();
+        for slug in tenants {
+            let Some(entry) = view.tenant(slug) else { continue };
+            let access = access.as_ref().filter(|token_user| token_user.tenant == *slug);
+            self.end_sessions_in_tenant(requester, &entry.tenant, &refresh, access).await?;
         }
         Ok(())
     }
@@ -106,44 +113,38 @@ impl Sessions {
         Ok(true)
     }
 
-    /// Takes and denies the access token if it is of the same session. A request with one transaction can run again
-    /// after a failover.
-    async fn end_session_of(
+    /// Ends the sessions of this tenant's tokens in one transaction, so that the request can run again after a failover.
+    async fn end_sessions_in_tenant(
         &self,
         requester: &Requester,
-        token: &OpaqueToken,
-        to_deny: &mut Option<TokenUser>,
+        tenant: &Tenant,
+        refresh: &[OpaqueToken],
+        access: Option<&TokenUser>,
     ) -> Result<()> {
-        let view = self.0.plane.view();
-        let Some(entry) = view.tenant(token.tenant()) else { return Ok(()) };
-        let mut work = self.0.stores.begin(&entry.tenant).await?;
-        let Some(known) = self.0.stores.find_refresh_token(&mut work, token).await? else {
+        let mut work = self.0.stores.begin(tenant).await?;
+        // Ordered by id, as in every statement that ends several sessions, so that two cannot deadlock.
+        let mut sessions: BTreeMap<FamilyId, UserId> = BTreeMap::new();
+        sessions.extend(access.map(|token_user| (token_user.session, token_user.user)));
+        for token in refresh {
+            if *token.tenant() == tenant.slug
+                && let Some(known) = self.0.stores.find_refresh_token(&mut work, token).await?
+            {
+                sessions.insert(known.family.id, known.family.user_id);
+            }
+        }
+        if sessions.is_empty() {
             return Ok(());
-        };
-        let family = known.family;
-        let now = self.0.clock.now();
-        let revoked = work.refresh_tokens().revoke_family(family.id, now, RevocationReason::Logout).await?;
-        let same_session = to_deny.take_if(|it| it.tenant == entry.tenant.slug && it.session == family.id);
-        if let Some(token_user) = same_session {
+        }
+        let (now, mut events) = (self.0.clock.now(), Vec::new());
+        for (session, user) in sessions {
+            if work.refresh_tokens().revoke_family(session, now, RevocationReason::Logout).await? {
+                events.push(logout_event(requester, &tenant.slug, user, session));
+            }
+        }
+        if let Some(token_user) = access {
             work.denied_jtis().insert(&token_user.token_id, token_user.expires_at).await?;
         }
-        let event = revoked.then(|| logout_event(requester, &entry.tenant.slug, family.user_id, family.id));
-        self.0.stores.commit_with_audit(work, event.as_slice()).await
-    }
-
-    async fn deny_access_token(&self, requester: &Requester, token_user: &TokenUser) -> Result<()> {
-        let view = self.0.plane.view();
-        let Some(tenant) = view.tenant(&token_user.tenant).map(|entry| entry.tenant.as_ref()) else {
-            return Ok(());
-        };
-        let Tenant { slug, .. } = tenant;
-        let now = self.0.clock.now();
-        let mut work = self.0.stores.begin(tenant).await?;
-        let revoked =
-            work.refresh_tokens().revoke_family(token_user.session, now, RevocationReason::Logout).await?;
-        work.denied_jtis().insert(&token_user.token_id, token_user.expires_at).await?;
-        let event = revoked.then(|| logout_event(requester, slug, token_user.user, token_user.session));
-        self.0.stores.commit_with_audit(work, event.as_slice()).await
+        self.0.stores.commit_with_audit(work, events.as_slice()).await
     }
 }
 

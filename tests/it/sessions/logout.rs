@@ -4,6 +4,10 @@ use serde_json::json;
 
 use crate::world::{TestAnswer, TokenPair, World, call};
 
+/// Counts the sessions that have ended in the transaction that denied an access token.
+pub(super) const ENDED_WITH_DENIAL: &str =
+    "SELECT count(*) FROM denied_jti d JOIN token_families f ON f.xmin = d.xmin";
+
 async fn logout(world: &World, refresh: Option<&str>, bearer: Option<&str>) -> TestAnswer {
     let body = refresh.map_or(String::new(), |token| json!({"refresh_token": token}).to_string());
     world.send(call("POST", "/v1/auth/logout", bearer, &body)).await
@@ -33,19 +37,32 @@ async fn both_tokens_of_a_session_end_in_one_transaction() {
     let world = World::new().await;
     let tokens = world.session("acme", "ann@example.com").await;
     assert_eq!(logout(&world, Some(&tokens.refresh), Some(&tokens.access)).await.status, 204);
-    let together = "SELECT count(*) FROM denied_jti d JOIN token_families f ON f.xmin = d.xmin";
-    assert_eq!(world.count(together).await, 1);
+    assert_eq!(world.count(ENDED_WITH_DENIAL).await, 1);
     world.end().await;
 }
 
 #[tokio::test]
-async fn tokens_of_two_sessions_end_both() {
+async fn tokens_of_two_sessions_end_both_in_one_transaction() {
     let world = World::new().await;
     let one = world.session("acme", "ann@example.com").await;
     let other = world.login("acme", "ann@example.com").await;
     assert_eq!(logout(&world, Some(&one.refresh), Some(&other.access)).await.status, 204);
     assert_eq!(world.refresh(&one.refresh).await.status, 401);
     assert_eq!(world.refresh(&other.refresh).await.status, 401);
+    assert_eq!(world.count("SELECT count(*) FROM denied_jti").await, 1);
+    assert_eq!(world.count(ENDED_WITH_DENIAL).await, 2);
+    world.end().await;
+}
+
+#[tokio::test]
+async fn tokens_of_two_tenants_end_both() {
+    let world = World::new().await;
+    let one = world.session("acme", "ann@example.com").await;
+    let other = world.session("local", "bob@example.com").await;
+    assert_eq!(logout(&world, Some(&one.refresh), Some(&other.access)).await.status, 204);
+    assert_eq!(world.refresh(&one.refresh).await.status, 401);
+    assert_eq!(world.refresh(&other.refresh).await.status, 401);
+    assert_eq!(world.count("SELECT count(*) FROM denied_jti WHERE tenant = 'local'").await, 1);
     assert_eq!(world.count("SELECT count(*) FROM denied_jti").await, 1);
     world.end().await;
 }

@@ -2,6 +2,7 @@
 
 use serde_json::{Value, json};
 
+use super::logout::ENDED_WITH_DENIAL;
 use crate::world::{Choice, PASSWORD, TestAnswer, TokenPair, World, call};
 
 const APP: &str = "https://app.id.example";
@@ -70,6 +71,18 @@ async fn a_refresh_cookie_carries_a_session_from_registration_to_logout() {
         logout.header("set-cookie").unwrap().starts_with("__Host-hj_refresh.acme.web=; Path=/; Max-Age=0;")
     );
     assert_eq!(fetch(&world, REFRESH, &page, &client()).await.refusal().1, "invalid_refresh_token");
+    world.end().await;
+}
+
+#[tokio::test]
+async fn a_logout_ends_the_sessions_of_the_cookie_and_the_access_token_in_one_transaction() {
+    let world = world_with_cookies().await;
+    let cookie = cookie_of(&fetch(&world, "/v1/auth/register", &[("origin", APP)], &ann()).await);
+    let other = fetch(&world, LOGIN, &[("origin", APP)], &ann()).await;
+    let bearer = format!("Bearer {}", TokenPair::of(&other).access);
+    let headers = [("origin", APP), ("cookie", cookie.as_str()), ("authorization", bearer.as_str())];
+    assert_eq!(fetch(&world, LOGOUT, &headers, &client()).await.status, 204);
+    assert_eq!(world.count(ENDED_WITH_DENIAL).await, 2);
     world.end().await;
 }
 

@@ -20,18 +20,17 @@ pub(super) async fn logout(
     headers: HeaderMap,
     OptionalJsonBody(body): OptionalJsonBody<LogoutBody>,
 ) -> ApiResult<Response> {
-    let (sessions, mut response) = (state.login_service.sessions(), StatusCode::NO_CONTENT.into_response());
+    let mut response = StatusCode::NO_CONTENT.into_response();
+    let mut refresh_tokens = Vec::from_iter(body.refresh_token);
     if let Some(client_id) = &body.client_id {
         let tenant = state.login_service.tenant_meant(body.tenant_id, Some(client_id), None)?;
         if let Some(cookie) = RefreshCookie::find(&state, &tenant, client_id, &headers)? {
-            sessions
-                .logout(&requester, &LogoutTokens { refresh_token: cookie.read(&headers), bearer: None })
-                .await?;
+            refresh_tokens.extend(cookie.read(&headers));
             response.headers_mut().append(header::SET_COOKIE, cookie.removal()?);
         }
     }
     // A missing or malformed access token needs no denial.
     let bearer = bearer_of(&headers).ok().map(|bearer| SecretString::from(bearer.expose()));
-    sessions.logout(&requester, &LogoutTokens { refresh_token: body.refresh_token, bearer }).await?;
+    state.login_service.sessions().logout(&requester, &LogoutTokens { refresh_tokens, bearer }).await?;
     Ok(response)
 }
