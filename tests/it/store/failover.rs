@@ -5,6 +5,7 @@ use std::time::Duration;
 use futures::poll;
 use serde_json::json;
 
+use super::round_trips::record_statements;
 use crate::harness::node::until;
 use crate::harness::proxies::database_link::{DatabaseLink, watched_pools};
 use crate::harness::sweeps::make_due;
@@ -147,11 +148,30 @@ async fn an_interrupted_redemption_of_a_code_stores_its_whole_session_once() {
     let mut world = World::with_apps().await;
     world.put_client("acme", "app", json!({"first_party": true})).await;
     let cookie = world.log_in_browser(ANN).await;
+    // The first sign-on also stores the username, which the batched statement cannot.
+    world.tokens_for_app(&cookie).await;
     let link = world.link_database(29, &Choice::default()).await;
-    let answers =
-        interrupt_everywhere(&link, async |_| world.redeem(&world.auth_code(&cookie, &ASK).await, &[]).await);
-    let answers = Box::pin(answers).await;
-    expect_all(&answers, 200);
+    let (mut answers, mut was_served, mut was_hit) = (Vec::new(), false, false);
+    // A round can miss the commit, as `expect_all` says.
+    for _ in 0..3 {
+        let round = interrupt_everywhere(&link, async |_| {
+            let code = world.auth_code(&cookie, &ASK).await;
+            let (answer, statements) = record_statements(Box::pin(world.redeem(&code, &[]))).await;
+            let batched = statements.iter().position(|name| name == "authorization_codes.redeem");
+            // The path with locks would have sent further statements.
+            was_served |= answer.status == 200 && batched.is_some_and(|at| at + 1 == statements.len());
+            was_hit |= is_unknown(&answer) && batched.is_some();
+            answer
+        });
+        let round = Box::pin(round).await;
+        expect_all(&round, 200);
+        answers.extend(round);
+        if was_hit {
+            break;
+        }
+    }
+    assert!(was_served, "the batched statement has served no request");
+    assert!(was_hit, "no commit of the batched statement has lost its answer");
     let used = world.count("SELECT count(*) FROM authorization_codes WHERE used_at IS NOT NULL").await;
     assert_eq!(world.count("SELECT count(*) FROM token_families WHERE client_id = 'app'").await, used);
     assert_eq!(world.count("SELECT count(*) FROM audit_events WHERE action = 'code.redeem'").await, used);

@@ -12,8 +12,8 @@ use crate::world::{TokenPair, World, text_of};
 
 const ANN: &str = "ann@example.com";
 
-/// Runs a request and checks the number of its statements. Those of background jobs are outside its span.
-async fn with_statements<T>(expected: usize, request: impl Future<Output = T>) -> T {
+/// Runs a request, and returns the names of its statements too. Those of background jobs are outside its span.
+pub(super) async fn record_statements<T>(request: impl Future<Output = T>) -> (T, Vec<String>) {
     let (captured, _guard) = capture_all();
     let answer = request.instrument(tracing::info_span!("counted")).await;
     let statements: Vec<String> = captured
@@ -25,6 +25,12 @@ async fn with_statements<T>(expected: usize, request: impl Future<Output = T>) -
         .filter(|line| line["spans"][0]["name"] == "counted")
         .map(|line| text_of(&line["span"], "operation"))
         .collect();
+    (answer, statements)
+}
+
+/// Runs a request and checks the number of its statements.
+async fn with_statements<T>(expected: usize, request: impl Future<Output = T>) -> T {
+    let (answer, statements) = record_statements(Box::pin(request)).await;
     assert_eq!(statements.len(), expected, "{statements:?}");
     answer
 }
