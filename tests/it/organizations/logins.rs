@@ -465,6 +465,8 @@ async fn allow_counts_only_for_the_organization_that_the_page_named() {
     world.give_membership("globex", &ada, "member").await;
     let in_globex = browser.submit(&without, &[("answer", "allow")]).await;
     in_globex.shows(200, "This access is for the organization globex.");
+    in_globex.shows(200, "Your organization changed");
+    assert!(!without.text().contains("Your organization changed"));
     let device = TestDevice::start(&world, &[]).await;
     let question = Box::pin(browser.device_question(&device.user_code)).await.unwrap();
 

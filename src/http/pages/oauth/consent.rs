@@ -44,7 +44,7 @@ pub(crate) async fn show(
 ) -> ApiResult<Response> {
     let question = ConsentPage::of(visit)?;
     match question.authorize(&requester, None).await? {
-        AuthorizeOutcome::Consent(ask) => Ok(question.for_reader(&ask).show(&ask, None)?),
+        AuthorizeOutcome::Consent(ask) => Ok(question.for_reader(&ask).show(&ask, StatusCode::OK, None)?),
         AuthorizeOutcome::ChooseOrganization(prompt, ask) => {
             Ok(organization_choice::show(question.visit, &ask, &prompt.return_to)?)
         }
@@ -82,7 +82,15 @@ pub(crate) async fn submit(
         decided => decided?,
     };
     match outcome {
-        AuthorizeOutcome::Consent(ask) => Ok(question.for_reader(&ask).show(&ask, refused.as_ref())?),
+        AuthorizeOutcome::Consent(ask) => {
+            // Only an answer for another organization leads back here from a valid form.
+            let (status, alert) = if refused.is_some() {
+                (StatusCode::FORBIDDEN, "form_expired")
+            } else {
+                (StatusCode::OK, "consent_organization_changed")
+            };
+            Ok(question.for_reader(&ask).show(&ask, status, Some(alert))?)
+        }
         other => match oauth2::client_response(other) {
             Ok((back, refused)) => Ok(oauth2::told(refused, question.send_response(&back)?)),
             Err(other) => {
@@ -134,7 +142,8 @@ impl ConsentPage {
         oauth2::keep_outage(self.visit.oauth.authorize(&asked).await?, params)
     }
 
-    fn show(&self, ask: &ConsentPrompt, refused: Option<&Error>) -> Result<Response> {
+    /// `alert` is the name of a text.
+    fn show(&self, ask: &ConsentPrompt, status: StatusCode, alert: Option<&str>) -> Result<Response> {
         let oauth = &self.visit.oauth;
         let language = self.visit.language;
         let tenant_hint = TenantHint { path: Some(ask.tenant.clone()), named: None, token: None };
@@ -144,8 +153,8 @@ impl ConsentPage {
         let shown = ask.organization_id.map(|id| format!("&{SHOWN_ORGANIZATION}={id}")).unwrap_or_default();
         let page = HtmlPage {
             here: Some(&here),
-            status: if refused.is_some() { StatusCode::FORBIDDEN } else { StatusCode::OK },
-            alert: refused.map(|_| text(language, "form_expired")),
+            status,
+            alert: alert.map(|name| text(language, name)),
             ..HtmlPage::new(language, Some(&hosted), &title)
         };
         let scopes = describe_scopes(language, &ask.scopes);
