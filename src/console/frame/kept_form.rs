@@ -2,6 +2,7 @@
 //!
 //! The page that follows posts only the id of the form, to the form's own URL. The handler then gets the kept fields.
 
+use axum::http::StatusCode;
 use hellojohn_domain::runtime::mutex::lock;
 use hellojohn_service::console::KEPT_FORM_LIFE;
 use hellojohn_service::{Code, Error};
@@ -72,18 +73,22 @@ impl VisitParts {
         Ok(response)
     }
 
-    /// The kept form that this request names, if it names one. A form is taken once, and only at its own path.
-    pub(super) async fn take_kept_form(&self) -> Result<Option<KeptForm>, Error> {
+    /// The kept form that this request names, if it names one. A form counts only at its own path.
+    pub(super) async fn read_sent_form(&self) -> Result<Option<(Uuid, KeptForm)>, Error> {
         let Some((_, id)) = self.posted().iter().find(|(name, _)| name == FORM_ID) else { return Ok(None) };
-        let (Ok(id), Some(user)) = (id.parse::<Uuid>(), &self.user) else {
-            return Err(Code::CsrfRefused.into());
-        };
+        let Ok(id) = id.parse::<Uuid>() else { return Err(Code::CsrfRefused.into()) };
         let is_for_here = |form: &KeptForm| form.target.split('?').next() == Some(self.parts.uri.path());
         let form = self.find_kept_form(id).await?.filter(is_for_here).ok_or(Code::CsrfRefused)?;
-        if self.app().console.remove_kept_form(user, id).await? {
-            Ok(Some(form))
-        } else {
-            Err(Code::CsrfRefused.into())
+        Ok(Some((id, form)))
+    }
+
+    /// Removes the kept form that this request has sent. After an outage it stays, so that a reload sends it again.
+    pub(super) async fn remove_sent_form(&self, status: StatusCode) {
+        if let (Some(id), Some(user)) = (self.sent_form_id, &self.user)
+            && !status.is_server_error()
+            && let Err(error) = self.app().console.remove_kept_form(user, id).await
+        {
+            tracing::warn!(?error, "a form that was sent stays kept until it expires");
         }
     }
 

@@ -28,6 +28,7 @@ use serde_json::Value;
 use sha2::{Digest as _, Sha256};
 use tokio::time::{Instant, timeout_at};
 use url::form_urlencoded;
+use uuid::Uuid;
 
 use super::api::ApiProblem;
 use super::kept_form::KeptForm;
@@ -121,6 +122,8 @@ pub(crate) struct VisitParts {
     pub(crate) question: OnceLock<AccessQuestion>,
     /// Whether the visitor has done so.
     pub(crate) is_confirmed: bool,
+    /// The kept form whose fields this request has.
+    pub(super) sent_form_id: Option<Uuid>,
 }
 
 impl Deref for Visit {
@@ -179,6 +182,7 @@ pub(crate) async fn answer(
         seq_before_writes: OnceLock::new(),
         question: OnceLock::new(),
         is_confirmed: false,
+        sent_form_id: None,
     };
     let admitted = match form {
         Ok(_) => timeout_at(deadline, visit.admit(audience))
@@ -200,6 +204,7 @@ pub(crate) async fn answer(
         held.unwrap_or_else(|_| Some(Err(Error::new(Code::DeadlineExceeded).into()))).unwrap_or(shown);
     let mut response = shown.unwrap_or_else(|problem| visit.show_problem(&problem));
     Box::pin(visit.add_confirmation(&mut response, deadline)).await;
+    timeout_at(deadline + margin / 2, Box::pin(visit.remove_sent_form(response.status()))).await.ok();
     let written = visit.written.load(Ordering::Relaxed);
     if written > 0 {
         visit.set_cookie(&mut response, Cookie::Index, &written.to_string(), Some(INDEX_LIFE));
@@ -247,11 +252,12 @@ impl VisitParts {
             return Err(Code::CsrfRefused.into());
         }
         // A kept form takes the place of the fields that name it.
-        let kept = Box::pin(self.take_kept_form()).await?;
-        if let Some(KeptForm { fields: mut values, is_confirmed, .. }) = kept {
+        let kept = Box::pin(self.read_sent_form()).await?;
+        if let Some((id, KeptForm { fields: mut values, is_confirmed, .. })) = kept {
             let posted = values.len();
             values.extend(self.values.drain(self.posted..));
             (self.values, self.posted, self.is_confirmed) = (values, posted, is_confirmed);
+            self.sent_form_id = Some(id);
         }
         Ok(())
     }

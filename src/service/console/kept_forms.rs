@@ -45,16 +45,14 @@ impl ConsoleService {
         Ok(opened.ok().map(|ticket| SecretString::from(ticket.content)))
     }
 
-    /// False if another request has removed the form.
-    ///
     /// # Errors
     /// As [`Self::keep_form`].
-    pub async fn remove_kept_form(&self, user: &ConsoleUser, id: Uuid) -> Result<bool> {
+    pub async fn remove_kept_form(&self, user: &ConsoleUser, id: Uuid) -> Result<()> {
         let (entry, author) = self.author_of_form(user)?;
         let mut work = self.stores.begin(&entry.tenant).await?;
-        let is_removed = work.kept_forms().remove(author, id).await?;
+        work.kept_forms().remove(author, id).await?;
         work.commit().await?;
-        Ok(is_removed)
+        Ok(())
     }
 
     fn author_of_form(&self, user: &ConsoleUser) -> Result<(Arc<TenantEntry>, UserId)> {

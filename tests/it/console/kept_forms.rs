@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use super::ROOT;
+use crate::roles::tenant_roles::ADMIN;
 use crate::world::World;
 
 const ACCESS: &str = "/tenants/acme/applications/web/access";
@@ -43,6 +44,25 @@ async fn a_form_opens_after_an_old_login_and_is_kept_through_the_next() {
     assert_eq!(stored_length(&world).await, Some(14));
     root.send_to(SETTINGS, &kept, &[]).await.says(403, "This form has expired");
     root.visit(&link).await.says(200, GONE);
+    world.end().await;
+}
+
+#[tokio::test]
+async fn a_kept_form_outlasts_a_write_that_fails() {
+    let world = World::with_console().await;
+    let admin = world.holder_of(ADMIN).await.claims().sub;
+    let (mut root, _) = world.in_console("local", ROOT).await;
+    let disable = format!("/tenants/acme/do/disable?of={admin}");
+    let form = root.visit(&disable).await;
+    let question = root.send_unconfirmed(&disable, &form, &[]).await;
+    question.says(200, "no administrator of this tenant can log in");
+
+    world.sql("ALTER TABLE users ADD CONSTRAINT refusal CHECK (status = 'active')").await;
+    assert!(root.send_unconfirmed(&disable, &question, &[]).await.answer.status.is_server_error());
+    world.sql("ALTER TABLE users DROP CONSTRAINT refusal").await;
+    assert_eq!(root.send_unconfirmed(&disable, &question, &[]).await.answer.status, 200);
+    assert_eq!(world.count("SELECT count(*) FROM users WHERE status = 'disabled'").await, 1);
+    root.send_unconfirmed(&disable, &question, &[]).await.says(403, "This form has expired");
     world.end().await;
 }
 

@@ -46,9 +46,8 @@ impl KeptForms<'_> {
         statement!(self.0, "kept_forms.find", sqlx::query_scalar(FIND), [author.0, id], fetch_optional)
     }
 
-    /// False if the form is gone already.
-    pub async fn remove(&mut self, author: UserId, id: Uuid) -> Result<bool, StoreError> {
-        let done = statement!(self.0, "kept_forms.remove", sqlx::query(REMOVE), [author.0, id], execute)?;
-        Ok(done.rows_affected() == 1)
+    pub async fn remove(&mut self, author: UserId, id: Uuid) -> Result<(), StoreError> {
+        statement!(self.0, "kept_forms.remove", sqlx::query(REMOVE), [author.0, id], execute)?;
+        Ok(())
     }
 }
