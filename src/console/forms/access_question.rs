@@ -12,14 +12,16 @@ use hellojohn_api::json::from_value;
 use hellojohn_api::operations::changes::RevertChange;
 use hellojohn_api::operations::clients::PutClient;
 use hellojohn_api::operations::groups::{DeleteGroup, PutGroup};
+use hellojohn_api::operations::organizations::{EditOrganization, OrganizationPatch};
 use hellojohn_api::operations::rbac::{ChangeUserRoles, RoleChange};
 use hellojohn_api::operations::tenants::{PutTenant, PutTenantQuery};
 use hellojohn_api::operations::users::{DeleteUser, DisableUser};
 use hellojohn_api::{Operation as _, UntypedCall};
-use hellojohn_control::documents::{LoginRequirement, Tenant};
+use hellojohn_control::documents::{LoginRequirement, LoginRequirementPatch, Tenant};
 use hellojohn_control::{ClientId, Slug, field};
 use hellojohn_domain::control_plane::change_id::ChangeId;
 use hellojohn_domain::roles::role::Role;
+use hellojohn_service::AdminTask;
 use hellojohn_service::access::AccountLoss;
 use hellojohn_service::control_plane::{DraftedChange, DraftedEffect};
 use serde_json::{Value, json};
@@ -33,7 +35,8 @@ use crate::frame::visit::VisitParts;
 /// What the visitor must confirm.
 #[derive(Debug)]
 pub(crate) struct AccessQuestion {
-    effect: DraftedEffect,
+    /// `None` for a write that has no prediction.
+    effect: Option<DraftedEffect>,
     /// The names of the tenant's applications, by client ID.
     names: BTreeMap<String, String>,
     /// The visitor's IP address, if new networks leave it out. The prediction assumes an allowed network.
@@ -47,6 +50,9 @@ impl VisitParts {
         if self.is_confirmed || self.written.load(Ordering::Relaxed) > 0 {
             return Ok(());
         }
+        if call.is_of(EditOrganization::SPEC) {
+            return self.ask_before_organization_rule(&call.body).await;
+        }
         let (Some((slug, change)), Some(user)) = (self.draft_call(call).await, &self.user) else {
             return Ok(());
         };
@@ -55,16 +61,33 @@ impl VisitParts {
         let excluded_ip = excludes_ip(&change, ip, user.principal.tenant == slug.as_str()).then_some(ip);
         match Box::pin(app.control_plane.predict_access(&user.principal, &slug, change)).await {
             Ok(effect) if excluded_ip.is_some() || !effect.is_none() => {
-                self.question.get_or_init(|| AccessQuestion {
-                    effect,
-                    names: self.name_applications(&slug),
-                    excluded_ip,
-                });
-                Err(ApiProblem { status: StatusCode::CONFLICT, body: None })
+                let names = self.name_applications(&slug);
+                Err(self.note_question(AccessQuestion { effect: Some(effect), names, excluded_ip }))
             }
             // The write itself says what is wrong with it.
             Ok(_) | Err(_) => Ok(()),
         }
+    }
+
+    async fn ask_before_organization_rule(&self, body: &Value) -> Result<(), ApiProblem> {
+        let ip = self.requester.ip;
+        let is_excluded = from_value::<OrganizationPatch>(body)
+            .is_ok_and(|patch| patch.require.as_set().is_some_and(|rule| rule_excludes_ip(rule, ip)));
+        if !is_excluded || !self.rights().may(AdminTask::ManageUsers) {
+            return Ok(());
+        }
+        self.check_write(body).await?;
+        Err(self.note_question(AccessQuestion {
+            effect: None,
+            names: BTreeMap::new(),
+            excluded_ip: Some(ip),
+        }))
+    }
+
+    /// Returns the refusal that stops the write.
+    fn note_question(&self, question: AccessQuestion) -> ApiProblem {
+        self.question.get_or_init(|| question);
+        ApiProblem { status: StatusCode::CONFLICT, body: None }
     }
 
     pub(crate) async fn show_question(&self, question: &AccessQuestion) -> Shown {
@@ -126,17 +149,26 @@ fn drafted_change(call: &UntypedCall) -> Option<DraftedChange> {
     }
 }
 
-/// Whether the change sets the networks of a tenant or a client, and leaves this IP address out.
+/// Whether the change sets the networks of a tenant, an API or a client, and leaves this IP address out.
 fn excludes_ip(change: &DraftedChange, ip: IpAddr, is_own_tenant: bool) -> bool {
-    let rule = match change {
-        // The write itself refuses a rule that locks its author out.
-        DraftedChange::Tenant(input, _) if !is_own_tenant => {
-            input.settings.as_set().and_then(|settings| settings.require.as_set())
+    match change {
+        DraftedChange::Tenant(input, _) => {
+            let Some(settings) = input.settings.as_set() else { return false };
+            // The write itself refuses a rule that locks its author out.
+            let of_tenant = settings.require.as_set().filter(|_| !is_own_tenant);
+            let apis = settings.apis.as_set().into_iter().flat_map(BTreeMap::values);
+            let of_apis = apis.filter_map(|api| api.as_set()?.require.as_set());
+            of_apis.chain(of_tenant).any(|rule| rule_excludes_ip(rule, ip))
         }
-        DraftedChange::Client(_, patch) => patch.require.as_set(),
-        DraftedChange::Tenant(..) | DraftedChange::Account(..) => None,
-    };
-    rule.is_some_and(|rule| !LoginRequirement::default().merged(rule).allows_ip(Some(ip)))
+        DraftedChange::Client(_, patch) => {
+            patch.require.as_set().is_some_and(|rule| rule_excludes_ip(rule, ip))
+        }
+        DraftedChange::Account(..) => false,
+    }
+}
+
+fn rule_excludes_ip(rule: &LoginRequirementPatch, ip: IpAddr) -> bool {
+    !LoginRequirement::default().merged(rule).allows_ip(Some(ip))
 }
 
 fn tenant_change(patch: &Value, offers: PutTenantQuery) -> Option<DraftedChange> {

@@ -91,10 +91,15 @@ async fn the_console_asks_before_users_gain_or_lose_an_api() {
 #[tokio::test]
 async fn the_console_asks_before_networks_that_leave_the_visitor_out() {
     let world = World::with_console().await;
+    let api = json!({"resource": "https://wiki.example/api", "everybody": true});
+    world.set(json!({"organizations": {}, "apis": {"wiki": api}})).await;
+    world.add_organization_named("globex").await;
     let (mut root, _) = world.in_console("local", ROOT).await;
     for (path, field) in [
         ("/tenants/acme/mfa", "settings.require.networks"),
         ("/tenants/acme/mfa/applications/web", "require.networks"),
+        ("/tenants/acme/mfa/apis/wiki", "require.networks"),
+        ("/tenants/acme/mfa/organizations/globex", "networks"),
     ] {
         let form = root.visit(path).await;
         let question = root.send_unconfirmed(path, &form, &[(field, "192.0.2.0/24")]).await;
