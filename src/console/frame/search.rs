@@ -29,8 +29,8 @@ pub(crate) async fn show(visit: Visit) -> Shown {
 
 pub(crate) async fn submit(visit: Visit) -> Shown {
     let (area, typed) = (SearchArea::of(&visit)?, visit.value("q"));
-    let found = find_by_name(&area, typed).await;
-    if found.as_ref().is_ok_and(|found| !found.sections.is_empty()) {
+    let found = if can_be_name(typed) { Box::pin(area.has_result(typed)).await } else { Ok(false) };
+    if matches!(found, Ok(true)) {
         return go_to(&area.page_with("q", typed));
     }
     // A request id is explained even if a database is down.

@@ -129,6 +129,23 @@ impl<'a> SearchArea<'a> {
         }
     }
 
+    /// Whether [`Self::find`] has a result. It stops at the first, because the page of results searches again.
+    pub(super) async fn has_result(&self, typed: &str) -> Result<bool, ApiProblem> {
+        let in_memory = [Some(self.find_pages(typed)), self.find_tenants(typed), self.find_settings(typed)];
+        if in_memory.iter().flatten().any(|section| !section.links.is_empty()) {
+            return Ok(true);
+        }
+        let mut outcome = Ok(false);
+        for (name, kind) in TABLES {
+            match Box::pin(self.find_in_table(name, kind, typed)).await {
+                Ok(Some(section)) if !section.links.is_empty() => return Ok(true),
+                Ok(_) => {}
+                Err(problem) => outcome = Err(problem),
+            }
+        }
+        outcome
+    }
+
     /// `None` if the visitor may not open that page.
     fn url_of(&self, page: &str) -> Option<&str> {
         self.side_bar.links().find(|(name, _)| *name == page).map(|(_, url)| url)
