@@ -14,6 +14,7 @@ use hellojohn_domain::organizations::OrganizationRef;
 use hellojohn_domain::roles::role::Role;
 use indicatif::ProgressBar;
 use serde_json::json;
+use tokio::time::Instant;
 use uuid::Uuid;
 
 use crate::connection::ApiConnection;
@@ -24,6 +25,8 @@ use crate::terminal::{Output, cell, pairs, table};
 use crate::user_argument::UserArgument;
 
 const LOOK_AGAIN: Duration = Duration::from_secs(1);
+/// After so long without progress, `HellojohnBulkChangeStalled` fires too.
+const STALL_MINUTES: u64 = 10;
 /// Without a terminal, so many looks make one line.
 const LOOKS_PER_LINE: u32 = 10;
 /// How many users the text names in one place. The JSON has more.
@@ -144,7 +147,23 @@ impl BulkStatusArgs {
     }
 }
 
-/// Shows the progress until the action has ended, and then its result.
+/// When the command last saw an action advance.
+struct LastProgress {
+    done: u64,
+    at: Instant,
+}
+
+impl LastProgress {
+    /// Also notes `done`.
+    fn has_stalled(&mut self, done: u64, now: Instant) -> bool {
+        if done != self.done {
+            *self = Self { done, at: now };
+        }
+        now.duration_since(self.at).as_secs() >= STALL_MINUTES * 60
+    }
+}
+
+/// Shows the progress until the action has ended or stalled, and then its result.
 async fn follow_action(
     api: &ApiClient,
     tenant: &Slug,
@@ -157,8 +176,19 @@ async fn follow_action(
         context.terminal.note(&format!("the action goes on in the background; `{again}` shows it too"));
         let is_human = matches!(context.terminal.output(), Output::Human);
         let bar = if is_human { ProgressBar::new(action.total) } else { ProgressBar::hidden() };
-        let mut looks = 0_u32;
+        let (mut looks, mut progress) = (0_u32, LastProgress { done: action.done, at: Instant::now() });
         while action.is_running {
+            if progress.has_stalled(action.done, Instant::now()) {
+                bar.finish_and_clear();
+                let what = format!(
+                    "the action has made no progress for {STALL_MINUTES} minutes, at {} of {} users",
+                    action.done, action.total
+                );
+                let remedy = format!(
+                    "it can still go on; look for `job failed` in the nodes' logs, and run `{again}`"
+                );
+                return Err(CommandError::new(ExitKind::Unavailable, what).remedy(remedy));
+            }
             bar.set_position(action.done);
             if is_human && bar.is_hidden() && looks.is_multiple_of(LOOKS_PER_LINE) {
                 context.terminal.note(&format!("{} of {} users so far", action.done, action.total));
@@ -206,5 +236,25 @@ fn list_users(first: &[BulkActionUser], count: u64) -> String {
     match count.saturating_sub(labels.len() as u64) {
         0 => labels.join(", "),
         more => format!("{} and {more} more", labels.join(", ")),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_ten_minutes_without_progress_end_the_wait() {
+        let began = Instant::now();
+        let mut progress = LastProgress { done: 0, at: began };
+        for (seconds, done, has_stalled) in
+            [(599, 0, false), (900, 1, false), (1499, 1, false), (1500, 1, true)]
+        {
+            assert_eq!(
+                progress.has_stalled(done, began + Duration::from_secs(seconds)),
+                has_stalled,
+                "{seconds}"
+            );
+        }
     }
 }

@@ -2,6 +2,9 @@
 
 use std::time::Duration;
 
+use axum::http::Uri;
+use axum::middleware::map_response;
+use axum::response::Response;
 use hellojohn_domain::runtime::clock::Clock as _;
 use serde_json::{Value, json};
 
@@ -274,5 +277,32 @@ async fn the_command_previews_an_action_and_shows_its_result() {
     let run =
         ran(&url, &directory, &format!("hellojohn users bulk-status {id} --tenant acme"), Some(&root)).await;
     assert!(run.out.contains("the user needs no change  ann@corp.example"), "{}{}", run.out, run.err);
+    world.end().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_command_follows_an_action_that_the_job_continues() {
+    let world = World::new().await;
+    create_colleagues(&world).await;
+    world.sql(BLOCK_BOB).await;
+    let action = act(&world, &world.root(), disable_colleagues()).await.json();
+    world.sql(UNBLOCK_BOB).await;
+    let (sender, mut reads) = tokio::sync::watch::channel(0_u32);
+    let count_reads = map_response(move |uri: Uri, response: Response| {
+        if uri.path().starts_with(BULK) {
+            sender.send_modify(|count| *count += 1);
+        }
+        std::future::ready(response)
+    });
+    let (url, _) = serve(world.router.clone().layer(count_reads), &[]).await;
+    let command = format!("hellojohn users bulk-status {} --tenant acme", text_of(&action, "id"));
+    let (directory, root) = (std::env::temp_dir(), world.root());
+    let finish = async {
+        tokio::time::timeout(Duration::from_secs(60), reads.changed()).await.unwrap().unwrap();
+        run_job(&world).await;
+    };
+    let (run, ()) = tokio::join!(Box::pin(ran(&url, &directory, &command, Some(&root))), Box::pin(finish));
+    assert!(run.code == 0 && run.err.contains("the action goes on in the background"), "{}", run.err);
+    assert!(run.out.contains("changed   3"), "{}", run.out);
     world.end().await;
 }
