@@ -154,22 +154,28 @@ pub(super) fn check_second_factor(cells: &Cells, account: &Map<String, Value>) -
     {
         return Ok(());
     }
-    Err(missing_secret(account))
+    Err(missing_secret())
 }
 
-/// It names a block, because the refusal leaves the account of an earlier import open.
-pub(super) fn missing_secret(account: &Map<String, Value>) -> LineProblem {
+pub(super) fn missing_secret() -> LineProblem {
+    let message = "is missing, and the user's other second factors cannot be imported; \
+        --map totp_secret= imports without MFA";
+    LineProblem { field: "totp_secret".to_owned(), ..LineProblem::of_line("invalid", message) }
+}
+
+pub(super) fn is_blocked(account: &Map<String, Value>) -> bool {
     let said = account.get("status").and_then(Value::as_str).and_then(status);
-    let block = if said.is_some_and(|said| said != UserStatus::Active) {
-        "; the line also blocks the user, so disable the user yourself if an earlier import has created them"
-    } else {
-        ""
-    };
-    let message = format!(
-        "is missing, and the user's other second factors cannot be imported; \
-        --map totp_secret= imports without MFA{block}"
-    );
-    LineProblem { field: "totp_secret".to_owned(), ..LineProblem::of_line("invalid", &message) }
+    said.is_some_and(|said| said != UserStatus::Active)
+}
+
+/// A refusal leaves the account of an earlier import open, so it names the block of its line.
+pub(super) fn name_block(mut problem: LineProblem, is_blocked: bool) -> LineProblem {
+    if is_blocked {
+        problem.message.push_str(
+            "; the line also blocks the user, so disable the user yourself if an earlier import has created them",
+        );
+    }
+    problem
 }
 
 fn is_date(at: &Value) -> bool {

@@ -250,25 +250,8 @@ impl Columns {
         resolve_expiries(&mut account, &self.zone);
         closed::derive_status(&mut cells, &mut account, self.is_chosen("status"), &self.zone, self.now);
         closed::derive_expiry(&mut cells, &mut account, self.is_left_out("expires_at"), self.now);
-        if !self.is_left_out("totp_secret")
-            && let Some(secret) = totp_secret_of(&mut cells)
-        {
-            account.insert("totp_secret".to_owned(), secret);
-        }
-        if !self.is_left_out("password_hash")
-            && let Some(hash) = self.hash_of(&mut cells, &account, is_firebase)?
-        {
-            account.insert("password_hash".to_owned(), hash.into());
-        }
-        keycloak::convert_login(&mut cells, &mut account, |member| self.is_left_out(member))?;
-        if !self.is_left_out("totp_secret") {
-            match closed::check_second_factor(&cells, &account) {
-                Err(_) if self.is_joined => {
-                    account.insert("totp_secret".to_owned(), closed::AWAITED_SECRET);
-                }
-                checked => checked?,
-            }
-        }
+        self.derive_login(&mut cells, &mut account, is_firebase)
+            .map_err(|problem| closed::name_block(problem, closed::is_blocked(&account)))?;
         cells.0.retain(|name, _| {
             self.choices.iter().all(|choice| simplified(&choice.column) != simplified(name))
         });
@@ -285,6 +268,35 @@ impl Columns {
         let room = 64_usize.saturating_sub(self.left_out.len());
         self.left_out.extend(cells.0.into_iter().map(|(name, _)| name).take(room));
         Ok(account.into())
+    }
+
+    /// Takes the password and the second factor.
+    fn derive_login(
+        &self,
+        cells: &mut Cells,
+        account: &mut Map<String, Value>,
+        is_firebase: bool,
+    ) -> Result<(), LineProblem> {
+        if !self.is_left_out("totp_secret")
+            && let Some(secret) = totp_secret_of(cells)
+        {
+            account.insert("totp_secret".to_owned(), secret);
+        }
+        if !self.is_left_out("password_hash")
+            && let Some(hash) = self.hash_of(cells, account, is_firebase)?
+        {
+            account.insert("password_hash".to_owned(), hash.into());
+        }
+        keycloak::convert_login(cells, account, |member| self.is_left_out(member))?;
+        if !self.is_left_out("totp_secret") {
+            match closed::check_second_factor(cells, account) {
+                Err(_) if self.is_joined => {
+                    account.insert("totp_secret".to_owned(), closed::AWAITED_SECRET);
+                }
+                checked => checked?,
+            }
+        }
+        Ok(())
     }
 
     fn derive_from_vendors(&self, cells: &mut Cells, account: &mut Map<String, Value>, is_supabase: bool) {

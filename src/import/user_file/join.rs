@@ -103,7 +103,8 @@ impl UserJoin {
             if parts.iter().all(|part| part.at.0 == file) {
                 lonely.entry(file).or_default().push(line);
             }
-            self.results.push((at, merge(parts)));
+            let is_blocked = parts.iter().any(|part| closed::is_blocked(&part.account));
+            self.results.push((at, merge(parts).map_err(|problem| closed::name_block(problem, is_blocked))));
         }
         columns.lacks_blocks &= highest != Some(UserFileKind::Profiles);
         for (file, lines) in lonely {
@@ -134,7 +135,9 @@ impl UserJoin {
                     let ids = owners.get(&email);
                     if ids.is_some_and(|ids| ids.len() > 1) {
                         let message = "has no id, and several users have its email address; add the id";
-                        self.results.push((part.at, Err(LineProblem::of_line("ambiguous_user", message))));
+                        let problem = LineProblem::of_line("ambiguous_user", message);
+                        let problem = closed::name_block(problem, closed::is_blocked(&part.account));
+                        self.results.push((part.at, Err(problem)));
                         continue;
                     }
                     ids.and_then(BTreeSet::first).cloned().map_or(JoinKey::Email(email), JoinKey::Id)
@@ -207,7 +210,7 @@ fn merge(parts: Vec<UserPart>) -> Result<Value, LineProblem> {
         account.insert(field, merged);
     }
     if account.get("totp_secret") == Some(&AWAITED_SECRET) {
-        return Err(closed::missing_secret(&account));
+        return Err(closed::missing_secret());
     }
     Ok(account.into())
 }

@@ -33,12 +33,16 @@ fn read(file: &str, maps: &[&str]) -> (Vec<Value>, Vec<String>) {
 }
 
 fn join(files: &[&str], maps: &[&str]) -> (Vec<Value>, Vec<String>) {
+    drain(joined(files, maps))
+}
+
+fn joined(files: &[&str], maps: &[&str]) -> UserRecords {
     let (mut join, mut columns) = (UserJoin::default(), columns(maps));
     columns.is_joined = true;
     for (number, file) in files.iter().enumerate() {
         columns = join.add(format!("file{number}"), open(file, columns).unwrap()).unwrap();
     }
-    drain(join.finish(columns).0)
+    join.finish(columns).0
 }
 
 fn auth0_hash(id: &str, email: &str) -> String {
@@ -91,12 +95,20 @@ fn a_second_factor_can_come_from_another_file() {
 }
 
 #[test]
-fn a_refusal_for_a_second_factor_names_the_block_of_its_line() {
-    let file = "email,mfa_enabled,blocked\nann@example.com,true,true\nbob@example.com,true,false\n";
-    let mut records = open(file, columns(&[])).unwrap();
-    for is_blocked in [true, false] {
-        let problem = records.next_record().unwrap().unwrap().user.unwrap_err();
-        assert_eq!(problem.message.contains("blocks the user"), is_blocked, "{}", problem.message);
+fn a_refusal_names_the_block_of_its_line() {
+    let second_factor = "email,mfa_enabled,blocked\nann@example.com,true,true\nbob@example.com,true,false\n";
+    let firebase =
+        "email,localId,passwordHash,disabled\nann@example.com,1,h,true\nbob@example.com,2,h,false\n";
+    let differing = [
+        "id,email,blocked\n1,ann@example.com,true\n2,bob@example.com,false\n",
+        "id,email,password_hash\n1,lee@example.com,h\n2,ray@example.com,h\n",
+    ];
+    let alone = |file: &str| open(file, columns(&[])).unwrap();
+    for mut records in [alone(second_factor), alone(firebase), joined(&differing, &[])] {
+        for is_blocked in [true, false] {
+            let problem = records.next_record().unwrap().unwrap().user.unwrap_err();
+            assert_eq!(problem.message.contains("blocks the user"), is_blocked, "{}", problem.message);
+        }
     }
 }
 

@@ -158,6 +158,10 @@ async fn an_update_leaves_alone_what_was_changed_or_made_here() {
     assert_eq!(update(&world, later).await, "refused  changed_here");
     let moved = with(&blocked, &json!({"email": "lee@example.com"}));
     assert_eq!(update(&world, moved).await, "refused id id_taken status block_not_applied");
+    let invalid = with(&blocked, &json!({"locale": "!!"}));
+    assert_eq!(update(&world, invalid).await, "refused locale invalid_locale status block_not_applied");
+    let without_id = json!({"email": "lee@example.com", "username": "ann", "status": "disabled"});
+    assert_eq!(update(&world, without_id).await, "refused username username_taken status block_not_applied");
     assert_eq!(update(&world, blocked).await, "refused  changed_here status block_not_applied");
 
     let id = world.session("acme", "bob@example.com").await.claims().sub;

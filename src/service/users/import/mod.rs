@@ -49,8 +49,6 @@ use crate::{Code, Error, FieldError, Result};
 
 /// The code of a line whose account exists with other data.
 const DIFFERS: &str = "differs";
-/// The code of a line whose account has another email address.
-const ID_TAKEN: &str = "id_taken";
 
 /// An account of the old system. No field makes an administrator.
 #[derive(Debug, Clone)]
@@ -174,6 +172,11 @@ impl UserService {
         }
         let entry = self.entry(event.by, &import.tenant)?;
         let now = self.0.clock.now();
+        let statuses: Vec<UserStatus> = import
+            .lines
+            .iter()
+            .map(|line| line.as_ref().map_or(UserStatus::Active, |line| line.status))
+            .collect();
         let mut lines: Vec<CheckedLine> = import
             .lines
             .into_iter()
@@ -228,7 +231,6 @@ impl UserService {
         });
         let mut results: Vec<ImportedLine> = judged.collect();
         let candidates = if import.update {
-            update::note_blocks_of_taken_ids(&lines, &mut results);
             Box::pin(update::lock_candidates(&mut work, &lines, &results, &known, &import.file_fields))
                 .await?
         } else {
@@ -237,6 +239,9 @@ impl UserService {
         let importer = (event.by, entry.tenant.as_ref());
         let changes =
             Box::pin(self.finish_accounts(&mut work, importer, &lines, &candidates, &mut results)).await?;
+        if import.update {
+            update::note_missed_blocks(&statuses, &candidates, &mut results);
+        }
         let counts = ImportCounts::of(&results);
         let object = counts.to_string();
         let event = event.to(&object);
@@ -445,7 +450,7 @@ impl<'a> ExistingAccounts<'a> {
         let reason = |field: &'static str, code: &'static str, message: &'static str| {
             FieldError::new(field, code, message)
         };
-        let id_taken = || reason("id", ID_TAKEN, "the id belongs to an account with another address");
+        let id_taken = || reason("id", "id_taken", "the id belongs to an account with another address");
         let email_taken = || reason("email", "email_taken", "the address belongs to another account");
         let differs = || {
             reason(

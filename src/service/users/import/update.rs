@@ -20,7 +20,7 @@ use sha2::{Digest as _, Sha256};
 use uuid::Uuid;
 
 use super::memberships::BatchOrganizations;
-use super::{AcceptedLine, CheckedLine, DIFFERS, ExistingAccounts, ID_TAKEN, ImportedLine, refusal_of};
+use super::{AcceptedLine, CheckedLine, DIFFERS, ExistingAccounts, ImportedLine, refusal_of};
 use crate::accounts::PasswordUpdate;
 use crate::accounts::setup_owners::check_opens_no_setup_owner;
 use crate::accounts::status::{disable_locked, set_status_locked};
@@ -139,11 +139,7 @@ impl UserService {
     ) -> Result<ImportedLine> {
         let UpdateCandidate { line, user, .. } = candidate;
         Ok(match Box::pin(self.check_update(work, by, tenant, candidate)).await {
-            Err(error) => {
-                let mut reasons = vec![refusal_of(error)?];
-                reasons.extend(missed_block(user.status, line.arrival.user.status));
-                ImportedLine::Refused(reasons)
-            }
+            Err(error) => ImportedLine::Refused(vec![refusal_of(error)?]),
             Ok(None) => ImportedLine::Unchanged(user.id),
             Ok(Some(before)) => {
                 Box::pin(self.update_fields(work, tenant, candidate, &before)).await?;
@@ -292,20 +288,22 @@ async fn update_memberships(
     Ok(())
 }
 
-/// A further reason of a refused line. Without it, nobody finds the blocked users among those who were changed here.
-fn missed_block(present: UserStatus, wanted: UserStatus) -> Option<FieldError> {
-    let why = "the line blocks the user, and the account here stays as it is; disable the user yourself";
-    let is_missed = ![UserStatus::Active, present].contains(&wanted) && present != UserStatus::Disabled;
-    is_missed.then(|| FieldError::new("status", "block_not_applied", why))
-}
-
-/// A user whose email address has changed in the old system is no candidate, and may be blocked there too.
-pub(super) fn note_blocks_of_taken_ids(lines: &[CheckedLine], results: &mut [ImportedLine]) {
-    for (line, result) in lines.iter().zip(results) {
-        if let (Ok(line), ImportedLine::Refused(reasons)) = (line, result)
-            && reasons.iter().any(|why| why.code == ID_TAKEN)
-        {
-            reasons.extend(missed_block(UserStatus::Active, line.arrival.user.status));
+/// Gives each refused line that blocks its user a further reason. Without it, nobody finds the blocked users among the
+/// refused ones. `wanted` has the status of each line.
+pub(super) fn note_missed_blocks(
+    wanted: &[UserStatus],
+    candidates: &[UpdateCandidate<'_>],
+    results: &mut [ImportedLine],
+) {
+    let why =
+        "the line blocks the user, and changes no account here; if the user has one, disable it yourself";
+    for (index, (wanted, result)) in wanted.iter().zip(results).enumerate() {
+        let ImportedLine::Refused(reasons) = result else { continue };
+        // Any other line may have an account too, for example under a former email address.
+        let candidate = candidates.iter().find(|candidate| candidate.index == index);
+        let present = candidate.map_or(UserStatus::Active, |candidate| candidate.user.status);
+        if ![UserStatus::Active, present].contains(wanted) && present != UserStatus::Disabled {
+            reasons.push(FieldError::new("status", "block_not_applied", why));
         }
     }
 }
