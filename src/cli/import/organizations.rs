@@ -4,14 +4,17 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::Path;
 
+use hellojohn_api::operations::audit::{AuditListQuery, ListAuditEvents};
 use hellojohn_api::operations::organizations::{
     CreateOrganization, EditOrganization, ListOrganizations, NewOrganization, OrganizationBody,
     OrganizationPatch,
 };
+use hellojohn_api::operations::tenants::GetTenant;
 use hellojohn_client::ApiClient;
 use hellojohn_config::yaml;
-use hellojohn_control::documents::Patch;
-use hellojohn_control::{OrganizationId, Slug};
+use hellojohn_control::documents::{Patch, Tenant};
+use hellojohn_control::{OrganizationId, Slug, field};
+use hellojohn_domain::audit::{AdminAction, AuditOutcome};
 use hellojohn_domain::organizations::OrganizationStatus;
 use hellojohn_domain::runtime::rng::Rng;
 use hellojohn_import::keycloak::{ConvertedRealm, RealmOrganization};
@@ -37,7 +40,7 @@ pub(super) async fn import_organizations(
     let document = yaml::to_merged_json(&original).map_err(|why| failed(why.to_string()))?;
     let settings = &document["settings"];
     if settings["organizations"].is_null() {
-        converted.keep_memberships(&BTreeSet::new());
+        converted.leave_out_memberships();
         converted.notes.add(
             tenant.as_str(),
             "Organizations are left out, because tenant.yaml lacks settings.organizations.",
@@ -49,7 +52,8 @@ pub(super) async fn import_organizations(
     let known: BTreeSet<OrganizationId> = listed.iter().map(|stored| stored.id).collect();
     let mut existing: BTreeMap<Slug, OrganizationBody> =
         listed.into_iter().map(|stored| (stored.slug.clone(), stored)).collect();
-    let (mut text, mut imported) = (original.clone(), BTreeSet::new());
+    let deleted = Box::pin(read_deleted_slugs(api, tenant)).await?;
+    let (mut text, mut left_out) = (original.clone(), BTreeSet::new());
     for organization in &converted.organizations {
         let slug = organization.slug.as_str();
         let stored = match existing.remove(&organization.slug) {
@@ -60,6 +64,17 @@ pub(super) async fn import_organizations(
                     "Organizations are left out with their members, because another organization has their slug.",
                     "If it is the same one, set its custom.keycloak_alias to the alias, and run the command again.",
                 );
+                left_out.insert(slug.to_owned());
+                continue;
+            }
+            None if deleted.contains(slug) => {
+                converted.notes.add(
+                    slug,
+                    "Organizations are left out with their members, because they were deleted here.",
+                    "Delete them in Keycloak too. To bring one back, create it with its slug and with the alias as \
+                     custom.keycloak_alias, and run the command again.",
+                );
+                left_out.insert(slug.to_owned());
                 continue;
             }
             None => create_organization(api, rng, tenant, organization).await?,
@@ -82,14 +97,28 @@ pub(super) async fn import_organizations(
         for unknown in unknown_ids(settings, organization, &known) {
             text = text.replace(&unknown.to_string(), &stored.id.to_string());
         }
-        imported.insert(slug.to_owned());
     }
-    converted.keep_memberships(&imported);
+    converted.leave_out_members(&left_out);
     if text == original {
         return Ok(false);
     }
     fs::write(tenant_file, text).map_err(|why| failed(why.to_string()))?;
     Ok(true)
+}
+
+/// The slugs of the tenant's deleted organizations, as far back as the audit log goes.
+async fn read_deleted_slugs(api: &ApiClient, tenant: &Slug) -> Result<BTreeSet<String>, CommandError> {
+    let document = api.send(GetTenant::call(tenant)).await?.json;
+    let query = AuditListQuery {
+        tenant_id: Some(tenant.to_string()),
+        action: Some(AdminAction::DeleteOrganization.as_str().to_owned()),
+        outcome: Some(AuditOutcome::Ok.as_str().to_owned()),
+        // The events of a rehearsal outlast its tenant.
+        from: field!(Tenant.created_at).of(&document).as_str().map(str::to_owned),
+        ..AuditListQuery::default()
+    };
+    let events = api.list(ListAuditEvents::call().query(&query)).await?.body()?;
+    Ok(events.into_iter().filter_map(|event| event.target).collect())
 }
 
 async fn create_organization(

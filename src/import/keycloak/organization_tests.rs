@@ -139,8 +139,14 @@ fn no_two_organizations_share_a_slug() {
 #[test]
 fn a_line_without_its_memberships_is_that_of_a_realm_without_organizations() {
     let mut converted = convert_with(&json!({}));
-    converted.keep_memberships(&BTreeSet::from(["initech".to_owned()]));
-    assert_eq!(converted.users[0]["organizations"], json!(["initech"]));
-    converted.keep_memberships(&BTreeSet::new());
+    converted.leave_out_memberships();
     assert_eq!(converted.users, convert_with(&json!({"/organizations": []})).users);
+}
+
+#[test]
+fn an_organization_is_left_out_with_its_members() {
+    let mut converted = convert_with(&json!({}));
+    converted.leave_out_members(&BTreeSet::from(["initech".to_owned()]));
+    let names: Vec<&Value> = converted.users.iter().map(|user| &user["username"]).collect();
+    assert_eq!(names, ["hank", "zoe"]);
 }

@@ -35,16 +35,18 @@ impl RealmOrganization {
 }
 
 impl ConvertedRealm {
-    /// Takes the memberships in all other organizations out of the users' lines.
-    pub fn keep_memberships(&mut self, slugs: &BTreeSet<String>) {
+    /// Makes the users' lines those of a realm without organizations.
+    pub fn leave_out_memberships(&mut self) {
         for user in self.users.iter_mut().filter_map(Value::as_object_mut) {
-            let Some(Value::Array(organizations)) = user.get_mut("organizations") else { continue };
-            organizations.retain(|slug| slugs.contains(text(slug)));
-            if organizations.is_empty() {
-                user.remove("organizations");
+            if user.remove("organizations").is_some() {
                 user.remove("account_origin");
             }
         }
+    }
+
+    /// Leaves out the users who are members of these organizations. Call it after [`Self::hash_plain_passwords`].
+    pub fn leave_out_members(&mut self, slugs: &BTreeSet<String>) {
+        self.users.retain(|user| !texts(&user["organizations"]).any(|slug| slugs.contains(slug)));
     }
 }
 

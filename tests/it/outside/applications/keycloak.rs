@@ -161,6 +161,12 @@ async fn organizations_move_with_their_members_and_provider_and_a_second_run_cha
     assert_eq!(moving.import(&[], 0)["unchanged"], 4);
     assert_eq!(organizations(), first);
     assert_eq!(provider()["organization"], globex["id"]);
+
+    assert_eq!(read(&["organizations", "delete", "--tenant", "works", "initech"])["removed"], "initech");
+    let report = moving.import(&[], 0);
+    assert_eq!(report["unchanged"], 3, "{report}");
+    assert!(report["notes"].to_string().contains("deleted here"), "{report}");
+    assert_eq!(organizations()["items"], json!([globex]));
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
