@@ -110,6 +110,17 @@ fn the_advice_names_the_setting_that_replaces_a_loss() {
 }
 
 #[test]
+fn the_optional_scopes_of_a_service_account_are_listed() {
+    let changes = json!({
+        "/clients/2/defaultClientScopes": ["orders"],
+        "/clients/2/optionalClientScopes": ["refunds", "offline_access"],
+    });
+    let result = converted(EXPORTS[0], &changes);
+    let notes = result["notes"].as_str().unwrap();
+    assert!(notes.contains(r#"the client's scopes."): {"backup: refunds"}"#), "{notes}");
+}
+
+#[test]
 fn what_keycloak_kept_closed_stays_closed() {
     let cases: Vec<Value> = serde_json::from_str(include_str!("testdata/closed.json")).unwrap();
     for case in cases {

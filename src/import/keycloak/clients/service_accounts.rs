@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 
 use super::mappers::{MappedClaims, accepts_claim, fixed_source};
 use crate::keycloak::RealmConversion;
-use crate::keycloak::export::{entries, find, is_on, list, text};
+use crate::keycloak::export::{entries, find, is_on, list, text, texts};
 
 impl RealmConversion<'_> {
     /// Returns whether the client gets the grant `client_credentials`.
@@ -41,6 +41,7 @@ impl RealmConversion<'_> {
             "Tokens of service accounts have the client ID as subject.",
             "Update the APIs that know a service account by its sub.",
         );
+        self.note_optional_scopes(id, document);
         let roles = self.service_roles(id, account);
         if !roles.is_empty() {
             document["service_roles"] = json!(roles);
@@ -50,6 +51,20 @@ impl RealmConversion<'_> {
             document["service_claims"] = json!(claims);
         }
         true
+    }
+
+    /// Without `scope`, Keycloak grants the default scopes, and hellojohn all of the client's (RFC 6749 §3.3).
+    fn note_optional_scopes(&mut self, id: &str, document: &Value) {
+        let mut usual: BTreeSet<&str> = texts(&document["default_scopes"]).collect();
+        // A token without a user never has these.
+        usual.extend(["openid", "offline_access"]);
+        for scope in texts(&document["scopes"]).filter(|scope| !usual.contains(scope)) {
+            self.note(
+                &format!("{id}: {scope}"),
+                "Service accounts that ask for no scope also get their optional scopes.",
+                "Let the service name the scopes that it needs, or remove the others from the client's scopes.",
+            );
+        }
     }
 
     fn service_roles(&mut self, id: &str, account: Option<&Value>) -> BTreeSet<String> {
