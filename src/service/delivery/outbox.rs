@@ -31,6 +31,8 @@ const STOP: Duration = Duration::from_secs(5);
 const OWN_DATABASES_EVERY: Duration = Duration::from_secs(1);
 /// How often the metrics of waiting messages are updated.
 const FIGURES_EVERY: Duration = Duration::from_secs(30);
+/// How often a lane logs that its receiver's limits are reached. A limit opens and closes with every message.
+const LIMIT_LOGGED_EVERY: Duration = Duration::from_mins(10);
 /// Lanes beyond [`MessageSender::LANES`], for tenants that have no busy lane.
 const LANES_IN_RESERVE: usize = 8;
 
@@ -125,6 +127,9 @@ pub trait MessageSender: Debug + Send + Sync + Sized + 'static {
 
     /// Logs that a lane has a new problem, or none any more.
     fn log_problem(lane: &Lane<Self>, problem: Option<&str>);
+
+    /// Logs that a whole batch got [`Failure::Deferred`].
+    fn log_reached_limit(_lane: &Lane<Self>) {}
 }
 
 /// Limits for sending.
@@ -207,6 +212,8 @@ struct OutboxParts<S> {
     places: SharedLimit,
     /// The last problem of each lane, so that it is logged once.
     problems: Mutex<HashMap<LaneId, String>>,
+    /// When each lane has logged a reached limit, if that was lately.
+    limits_logged_at: Mutex<HashMap<LaneId, Timestamp>>,
     /// When the metrics were last updated.
     figures_at: Mutex<Timestamp>,
 }
@@ -227,6 +234,7 @@ impl<S: MessageSender> Outbox<S> {
             batches: KeyedTasks::default(),
             places: SharedLimit::new(S::LANES, LANES_IN_RESERVE),
             problems: Mutex::default(),
+            limits_logged_at: Mutex::default(),
             figures_at: Mutex::default(),
         }))
     }
@@ -357,8 +365,8 @@ impl<S: MessageSender> Outbox<S> {
     ) -> bool {
         let attempts = taken.iter().map(|message| message.attempts).max().unwrap_or_default();
         let (away, has_moved) = (AtomicBool::new(false), AtomicBool::new(false));
-        let problem = Mutex::new(None);
-        let (away, has_moved, problem) = (&away, &has_moved, &problem);
+        let (was_tried, problem) = (AtomicBool::new(false), Mutex::new(None));
+        let (away, has_moved, was_tried, problem) = (&away, &has_moved, &was_tried, &problem);
         futures::stream::iter(taken)
             .for_each_concurrent(S::batch_size(&lane.receiver).1, |message| async move {
                 let sent = if away.load(Ordering::Relaxed) {
@@ -366,6 +374,9 @@ impl<S: MessageSender> Outbox<S> {
                 } else {
                     self.0.sender.send(&self.0.stores, view, &lane.receiver, &message).await
                 };
+                if !matches!(sent, Err(Failure::Deferred)) {
+                    was_tried.store(true, Ordering::Relaxed);
+                }
                 match &sent {
                     // Messages that are given up must not keep those behind them waiting for the next run.
                     Ok(()) | Err(Failure::Divided | Failure::Obsolete(_) | Failure::Rejected(..)) => {
@@ -384,7 +395,11 @@ impl<S: MessageSender> Outbox<S> {
             })
             .await;
         self.signal().sent.notify_waiters();
-        self.note_problem(lane, id, lock(problem).take());
+        if was_tried.load(Ordering::Relaxed) {
+            self.note_problem(lane, id, lock(problem).take());
+        } else {
+            self.note_reached_limit(lane, id);
+        }
         let mut more = has_moved.load(Ordering::Relaxed);
         if away.load(Ordering::Relaxed) {
             let now = self.0.stores.now();
@@ -447,6 +462,15 @@ impl<S: MessageSender> Outbox<S> {
                 Some(problem) => drop(problems.insert(id.clone(), problem)),
                 None => drop(problems.remove(id)),
             }
+        }
+    }
+
+    fn note_reached_limit(&self, lane: &Lane<S>, id: &LaneId) {
+        let (now, mut logged_at) = (self.0.stores.now(), lock(&self.0.limits_logged_at));
+        logged_at.retain(|_, at| now.since(*at) < LIMIT_LOGGED_EVERY);
+        if !logged_at.contains_key(id) {
+            S::log_reached_limit(lane);
+            logged_at.insert(id.clone(), now);
         }
     }
 

@@ -9,6 +9,7 @@ use hellojohn_store::pg::delivery::outbox::QueuedMail;
 use serde_json::{Value, json};
 use uuid::Uuid;
 
+use crate::harness::logs;
 use crate::harness::node::until;
 use crate::harness::stand_ins::smtp::SmtpBehaviour;
 use crate::world::mailing::{Mailing, plain};
@@ -113,6 +114,22 @@ async fn a_tenants_own_server_keeps_its_daily_limit() {
     assert_stops_at(&mailing, 2).await;
     world.clock.advance(Duration::from_secs(3600));
     assert_stops_at(&mailing, 2).await;
+    mailing.end().await;
+}
+
+#[tokio::test]
+async fn a_reached_limit_is_logged_every_ten_minutes() {
+    let (logged, _capturing) = logs::capture();
+    let lines = || logged.text().matches("a limit of the mail server is reached").count();
+    let mailing = Mailing::with(&[("SMTP_MAX_PER_DAY", "1")]).await;
+    invite_users(&mailing.world, "acme", 2).await;
+    mailing.tending("the first line", async || lines() > 0).await;
+    for _ in 0..3 {
+        assert_stops_at(&mailing, 1).await;
+    }
+    assert_eq!(lines(), 1);
+    mailing.world.clock.advance(Duration::from_secs(600));
+    mailing.tending("the second line", async || lines() == 2).await;
     mailing.end().await;
 }
 
