@@ -252,6 +252,25 @@ async fn a_mail_outlives_the_senders_full_mailbox() {
     mailing.end().await;
 }
 
+/// Otherwise one recipient would keep the alert about the sender firing until the mail expires.
+#[tokio::test]
+async fn a_mail_that_a_rule_refuses_counts_once_against_the_sender() {
+    let recorder = metrics_exporter_prometheus::PrometheusBuilder::new().build_recorder();
+    let _recording = metrics::set_default_local_recorder(&recorder);
+    let mailing = Mailing::new().await;
+    mailing.sink.behave(SmtpBehaviour::Refuse("550 5.7.1 delivery not authorized"));
+    mailing.world.register("acme", "ann@example.com").await;
+    let refusals = "SELECT max(refusals)::bigint FROM mail_outbox";
+    for count in 1..=3 {
+        mailing.tending("the refusal", async || mailing.world.count(refusals).await >= count).await;
+        mailing.world.clock.advance(Duration::from_secs(30));
+    }
+    let counted = recorder.handle().render();
+    let once = r#"hellojohn_mail_sender_refusals_total{server="installation"} 1"#;
+    assert!(counted.contains(once), "{counted}");
+    mailing.end().await;
+}
+
 /// An expired mail is not sent, and the sweep deletes old rows.
 #[tokio::test]
 async fn a_mail_that_is_too_old_is_dropped_and_swept() {

@@ -153,7 +153,7 @@ impl MessageSender for MailSender {
                     return Err(Failure::Obsolete(OVER_BUDGET));
                 }
             }
-            self.smtp.send(server, &message).await.map_err(|error| note_send_error(tenant, &error))
+            self.smtp.send(server, &message).await.map_err(|error| note_send_error(tenant, mail, &error))
         })
         .await;
         slot.release(sent.is_ok()).await;
@@ -223,11 +223,18 @@ impl MessageSender for MailSender {
             None => tracing::info!(server, "mail delivery works again"),
         }
     }
+
+    fn log_reached_limit(lane: &Lane<Self>) {
+        let server = lane.name.as_str();
+        tracing::warn!(server, "a limit of the mail server is reached; mails wait in the outbox");
+    }
 }
 
 /// Counts the refusals that an operator must look into, and says what follows for the mail.
-fn note_send_error(tenant: &Tenant, error: &SendError) -> Failure {
-    if matches!(error, SendError::SenderRefused(_) | SendError::Forbidden(_)) {
+fn note_send_error(tenant: &Tenant, mail: &Taken<QueuedMail>, error: &SendError) -> Failure {
+    // A rule may concern only this mail, so it counts once. A rule against the sender refuses every new mail too.
+    let is_newly_forbidden = matches!(error, SendError::Forbidden(_)) && mail.refusals == 0;
+    if is_newly_forbidden || matches!(error, SendError::SenderRefused(_)) {
         let server = if tenant.settings.smtp.is_some() { "tenant" } else { "installation" };
         metrics::counter!("hellojohn_mail_sender_refusals_total", "server" => server).increment(1);
     }
