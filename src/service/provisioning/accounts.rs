@@ -282,6 +282,15 @@ impl AccountRequests<'_> {
             // Such a server shows memberships only in the account.
             user.remote.groups.clear();
         }
+        // An account that cannot be read is still disabled, although nothing proves it.
+        let mut account = read.unwrap_or_else(|| user.remote.id.as_deref().map(FoundResource::unread));
+        // A group that has ended the last attempt can ask for a pause again, after which nothing is sent.
+        let was_held_up = user.attempts > 1 && user.remote.groups.values().any(|is_certain| !*is_certain);
+        if was_held_up && let Some(account) = &mut account {
+            // After a failure, the step below tries again and reports it.
+            let _early = Box::pin(self.steps.set_active(account, false)).await;
+            user.note_read(account, self.now());
+        }
         let left_groups = match Box::pin(self.leave_groups(user, errors)).await {
             // A large group that always times out must not keep the account active.
             outcome @ (Ok(()) | Err(AttemptError::Call(ScimCallError::Unavailable { pause: None, .. }))) => {
@@ -289,8 +298,6 @@ impl AccountRequests<'_> {
             }
             Err(error) => return Err(error),
         };
-        // An account that cannot be read is still disabled, although nothing proves it.
-        let account = read.unwrap_or_else(|| user.remote.id.as_deref().map(FoundResource::unread));
         let Some(mut account) = account else { return left_groups };
         let mut disabled = Box::pin(self.steps.set_active(&mut account, false)).await;
         user.note_read(&account, self.now());

@@ -290,6 +290,24 @@ async fn a_group_that_times_out_keeps_a_leaver_in_no_other_group() {
 }
 
 #[tokio::test]
+async fn groups_that_keep_asking_for_a_pause_keep_no_leaver_active() {
+    let (world, server) = (world_with_loopback().await, FakeScimServer::start().await);
+    let wiki = ProvisionedWiki::with_two_admins(&world, &server).await;
+    server.misbehave(|request| {
+        let (is_of_groups, headers) =
+            (request.path.starts_with("Groups"), vec![("retry-after", "3".to_owned())]);
+        is_of_groups.then_some(ScimMishap::Respond { status: 429, headers, body: Value::Null })
+    });
+    wiki.set_status(U1, "disabled").await;
+    wiki.run_until(|status| status.accounts.disabled == 1).await;
+    assert_eq!(server.account(U1)["active"], false);
+    server.behave();
+    wiki.retry_and_settle().await;
+    assert_eq!((server.members("staff").len(), server.members("admins").len()), (1, 1));
+    world.end().await;
+}
+
+#[tokio::test]
 async fn an_ignored_first_value_arrives_with_the_next_comparison() {
     let (world, server) = (world_with_loopback().await, FakeScimServer::start().await);
     let wiki = ProvisionedWiki::with_two_admins(&world, &server).await;
