@@ -14,7 +14,7 @@ use hellojohn_store::pg::provisioning::users::{RECHECK_EVERY, RecheckSequel};
 use super::accounts::AccountRequests;
 use super::goals::{ComparedUser, TargetSetup};
 use super::sender::TargetSender;
-use super::steps::ProvenSteps;
+use super::steps::{NO_ACTIVE, ProvenSteps};
 use crate::Result;
 
 /// After a failed read. Also for an enabled account, so that its alert ends soon after it is disabled there.
@@ -71,6 +71,10 @@ impl TargetSender {
                 }
             }
             let is_read = outcome.is_ok() && user.remote.read_at.is_some();
+            if outcome.is_ok() && !is_read {
+                let (user_id, trouble) = (user.id, NO_ACTIVE);
+                tracing::warn!(tenant, client_id, %user_id, trouble, "a leaver's account cannot be read");
+            }
             let wait = if is_read && !user.remote.is_enabled_there { RECHECK_EVERY } else { RECHECK_SOON };
             let outcome = if is_read { user.state.as_str() } else { "failed" };
             metrics::counter!("hellojohn_provisioning_rechecks_total", "outcome" => outcome).increment(1);

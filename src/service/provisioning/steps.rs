@@ -24,7 +24,7 @@ type CallResult<T> = Result<T, ScimCallError>;
 /// The most pages of all groups that are read to find one.
 const MAX_PAGES: usize = 20;
 
-const NO_ACTIVE: &str =
+pub(super) const NO_ACTIVE: &str =
     "its response has no `active`, so the state of the account is unknown; check the profile";
 const STILL_ACTIVE: &str = "it took the request, but the account is still active; disable it there";
 const STILL_DISABLED: &str = "it took the request, but the account is still disabled; enable it there";

@@ -329,6 +329,13 @@ HellojohnProvisioningEnabledThere:
   series: hellojohn_provisioning_enabled_there
   quiet: '0x9 1 0x50'
   firing: '1x60'
+HellojohnProvisioningReadFails:
+  series: hellojohn_provisioning_rechecks_total{outcome="failed"}
+  after: 6h
+  quiet: '1x29 2x59 3x270'
+  firing: '1x29 2x59 3x59 4x59 5x59 6x59 7x30'
+  beside:
+    hellojohn_provisioning_rechecks_total{outcome="disabled"}: '0+1x360'
 HellojohnBulkChangeStalled:
   series: hellojohn_bulk_change_stalled_seconds
   quiet: '3x60'

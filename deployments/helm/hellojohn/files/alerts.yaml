@@ -286,9 +286,9 @@ groups:
         expr: max(hellojohn_mail_oldest_waiting_seconds) > 600
         for: 5m
         labels: { severity: warning }
-        annotations: { summary: "A mail has waited for {{ $value | humanizeDuration }}: nobody can reset a password" }
+        annotations: { summary: "A mail has waited for {{ $value | humanizeDuration }}" }
       - alert: HellojohnMailSenderRefused
-        # An email is tried again within three minutes, so a lasting refusal shows in every window.
+        # An email is tried again within three minutes, so a lasting refusal of the sender shows in every window.
         expr: sum by (server) (increase(hellojohn_mail_sender_refusals_total[4m])) > 0
         for: 5m
         labels: { severity: warning }
@@ -347,6 +347,12 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations: { summary: "Accounts of leavers were enabled again at {{ $value }} applications" }
+      - alert: HellojohnProvisioningReadFails
+        # A failed read is repeated after an hour, so a lasting failure shows in every window.
+        expr: sum(increase(hellojohn_provisioning_rechecks_total{outcome="failed"}[2h])) > 0
+        for: 4h
+        labels: { severity: warning }
+        annotations: { summary: "Outbound SCIM cannot check that the accounts of leavers are still disabled" }
       - alert: HellojohnBulkChangeStalled
         expr: max(hellojohn_bulk_change_stalled_seconds) > 600
         labels: { severity: warning }
