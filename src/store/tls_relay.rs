@@ -7,6 +7,7 @@ use std::convert::identity;
 use std::io;
 use std::pin::pin;
 use std::sync::Arc;
+use std::time::Duration;
 
 use hellojohn_config::value::dsn_parts::{DsnParts, SSL_CERT, SSL_ROOT_CERT, SslMode};
 use hellojohn_domain::runtime::rng::{self, OsRng};
@@ -18,9 +19,10 @@ use rustls::{CertificateError, ClientConfig, DigitallySignedStruct, RootCertStor
 use sqlx::ConnectOptions as _;
 use sqlx::error::BoxDynError;
 use sqlx::postgres::{PgConnectOptions, PgConnection, PgSslMode};
-use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _, copy, split};
+use tokio::io::{AsyncRead, AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _, copy, split};
 use tokio::net::{TcpStream, UnixListener};
 use tokio::task::spawn_blocking;
+use tokio::time::timeout;
 use tokio_rustls::TlsConnector;
 use tokio_rustls::client::TlsStream;
 
@@ -28,6 +30,8 @@ use super::dsn::{Dsn, load};
 
 /// PostgreSQL manual, "Message Formats".
 const SSL_REQUEST: [u8; 8] = [0, 0, 0, 8, 4, 210, 22, 47];
+/// How long a server may take no data. A restore's `COPY` can stall for much longer than a request waits.
+const STALL_LIMIT: Duration = Duration::from_mins(5);
 
 /// The relay of the connection ends when the driver or the server closes it.
 pub(super) async fn connect(dsn: &Dsn, options: PgConnectOptions) -> sqlx::Result<PgConnection> {
@@ -111,7 +115,24 @@ async fn relay(listener: UnixListener, server: TlsStream<TcpStream>) -> io::Resu
         // A server's last message counts more than a request that it no longer takes.
         biased;
         received = copy(&mut from_server, &mut to_driver) => received.map(drop),
-        sent = copy(&mut from_driver, &mut to_server) => sent.map(drop),
+        sent = copy_until_stalled(&mut from_driver, &mut to_server, STALL_LIMIT) => sent,
+    }
+}
+
+/// While a write waits for a frozen server, nothing reads that the driver has closed the connection. So each write has a limit.
+async fn copy_until_stalled(
+    from: &mut (impl AsyncRead + Unpin),
+    to: &mut (impl AsyncWrite + Unpin),
+    limit: Duration,
+) -> io::Result<()> {
+    let mut buffer = vec![0_u8; 8192];
+    loop {
+        let length = from.read(&mut buffer).await?;
+        if length == 0 {
+            return Ok(());
+        }
+        timeout(limit, to.write_all(&buffer[..length])).await??;
+        timeout(limit, to.flush()).await??;
     }
 }
 
@@ -157,5 +178,22 @@ impl ServerCertVerifier for AnyServerName {
 
     fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
         self.0.supported_verify_schemes()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test]
+    async fn a_relay_ends_when_the_server_takes_no_more_data() {
+        let (request, limit) = (vec![7_u8; 20_000], Duration::from_millis(20));
+        let mut received: Vec<u8> = Vec::new();
+        copy_until_stalled(&mut request.as_slice(), &mut received, limit).await.unwrap();
+        assert_eq!(received, request);
+
+        let (mut to_server, _frozen) = tokio::io::duplex(64);
+        let stalled = copy_until_stalled(&mut request.as_slice(), &mut to_server, limit).await;
+        assert_eq!(stalled.unwrap_err().kind(), io::ErrorKind::TimedOut);
     }
 }
