@@ -6,6 +6,7 @@
 //!   same time is answered [`HashPoolError::Busy`]. A short client secret takes 19 MiB, also if `ARGON2_MEMORY_KIB` is less.
 //! - Waiting: at most `queue` jobs. One more is answered [`HashPoolError::Busy`], which callers turn into 503 with
 //!   `Retry-After`. Tenants with few waiting jobs have as many places again, and tenants take turns.
+//!   Half of these further places are also open to callers with an [`EarlierWait`].
 //! - A tenant's jobs run in the order in which they came, except that a caller gets credit for an [`EarlierWait`].
 //! - If a caller goes away, its waiting job is dropped. A running hash is finished.
 //!
@@ -169,7 +170,10 @@ impl HashPoolParts {
         if state.queue.len() >= room {
             state.queue.retain(|job| !job.is_abandoned());
         }
-        if state.queue.is_full_for(tenant, room) { Err(HashPoolError::Busy) } else { Ok(()) }
+        // Newer callers must not fill the queue against one that has already spent most of its time.
+        let is_reserved =
+            state.queue.len() < room.saturating_add(room / 2) && (self.earlier_wait)().is_some();
+        if is_reserved || !state.queue.is_full_for(tenant, room) { Ok(()) } else { Err(HashPoolError::Busy) }
     }
 
     fn submit(&self, tenant: &str, job: HashJob) -> Result<(), HashPoolError> {

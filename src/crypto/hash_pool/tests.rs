@@ -165,6 +165,26 @@ async fn a_caller_that_has_waited_elsewhere_goes_before_later_ones() {
 }
 
 #[tokio::test]
+async fn a_full_queue_has_some_places_for_callers_that_have_waited_elsewhere() {
+    let ((pool, gate), arrived) = (start(1, 2), Instant::now());
+    gate.set(GateState::Closed);
+    let mut tasks = Vec::new();
+    for load in [(0, 1), (1, 1), (2, 1)] {
+        tasks.push(spawn_hash(&pool, load).await);
+    }
+    let fresh = pool.admit("acme").map(drop);
+    let mut earlier = Box::pin(WAITED_SINCE.scope(arrived, pool.verify(password("x"), None)));
+    let is_queued = futures::poll!(earlier.as_mut()).is_pending();
+    let beyond = WAITED_SINCE.sync_scope(arrived, || pool.admit("acme").map(drop));
+    gate.set(GateState::Open);
+    assert_eq!((fresh, is_queued, beyond), (Err(HashPoolError::Busy), true, Err(HashPoolError::Busy)));
+    assert!(!earlier.await.unwrap().ok);
+    for task in tasks {
+        task.await.unwrap().unwrap();
+    }
+}
+
+#[tokio::test]
 async fn no_more_run_at_once_than_there_are_workers() {
     let (pool, gate) = start(2, 8);
     gate.set(GateState::Closed);
