@@ -15,8 +15,13 @@ const SHORT_SLOT: Duration = Duration::from_millis(20);
 pub(crate) async fn with_constant_time<T>(work: impl Future<Output = T>) -> T {
     let begun = Instant::now();
     let done = work.await;
-    sleep(rest_of_slot(SLOT, begun.elapsed())).await;
+    wait_for_end_of_slot(begun).await;
     done
+}
+
+/// For work whose outcome decides whether its time must be hidden.
+pub(super) async fn wait_for_end_of_slot(begun: Instant) {
+    sleep(rest_of_slot(SLOT, begun.elapsed())).await;
 }
 
 /// Hides the time of the statements before and after a password hash. The hash is the same work with and without an account.

@@ -6,6 +6,7 @@ mod address;
 pub(crate) mod authenticator;
 mod code_after_password;
 mod events;
+mod hidden_time;
 mod imported_passkeys;
 mod mail_code;
 mod own_domains;

@@ -24,7 +24,7 @@ use tokio::time::Instant;
 
 use self::typed_name::TypedName;
 use self::verdict::PasswordVerdict;
-use super::constant_time::hide_time_of_statements;
+use super::constant_time::{hide_time_of_statements, wait_for_end_of_slot};
 use super::sequence::{LoginOutcome, SecondFactorInput, VerifiedLogin};
 use super::{LoginService, parse_password};
 use crate::access::resources::find_allowed;
@@ -109,6 +109,10 @@ impl LoginService {
         // A directory's refusal waits too, or the time would show the local accounts in its domains.
         // The guess is counted by now, so a caller gains nothing by hanging up.
         if outcome.as_ref().is_err_and(|error| error.code() == Code::InvalidCredentials) {
+            // A directory checks no password for an unknown name, and takes another time than a hash here.
+            if !tenant.settings.directories.is_empty() {
+                wait_for_end_of_slot(begun).await;
+            }
             Box::pin(self.0.hooks.delay_refusal(tenant, begun)).await;
         }
         outcome
