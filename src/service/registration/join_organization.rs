@@ -22,7 +22,9 @@ use super::{JoinedNewcomer, NewcomerProfile, RegistrationService};
 use crate::access::is_in_sso_only_domain;
 use crate::accounts::creation::{AccountOrigin, create_account};
 use crate::accounts::default_groups::could_register;
-use crate::audit::{AdminAction, AdminEvent, Administrator, Requester};
+use crate::audit::{
+    AccountAction, AccountEvent, AdminAction, AdminEvent, Administrator, AuditEvent as _, Requester,
+};
 use crate::delivery::mail::Recipient;
 use crate::login::directory::is_of_directory;
 use crate::organizations::{
@@ -110,6 +112,15 @@ impl RegistrationService {
         let tenant = &presented.entry.tenant;
         let mut work = self.0.stores.begin(tenant).await?;
         let mut user = work.users().find_for_update(login.user.id).await?.ok_or(Code::Forbidden)?;
+        let cleanup = Box::pin(self.0.linker.foresee_cleanup(&mut work, &user, &login.session)).await?;
+        let reclaim = (cleanup != StrangerCleanup::None).then_some(AccountEvent::on_own_account(
+            requester,
+            AccountAction::Reclaim,
+            (&tenant.slug, user.id),
+            None,
+        ));
+        // Before the join, because a row takes the changes that were noted until then.
+        self.0.stores.insert_audit_rows(&mut work, reclaim.as_slice()).await?;
         let invitation = Box::pin(self.use_organization_invitation(&mut work, &presented, &user)).await?;
         Box::pin(self.0.linker.prove_mailbox(&mut work, tenant, &mut user, &login.session, requester))
             .await?;
@@ -122,6 +133,9 @@ impl RegistrationService {
         let (by, object) = (Administrator::of_user(&tenant.slug, user.id, requester), user.id.to_string());
         let event = AdminEvent::of_tenant(&by, AdminAction::AddOrganizationMember, &tenant.slug).to(&object);
         self.0.stores.commit_with_audit(work, &[event]).await?;
+        if let Some(reclaim) = reclaim {
+            reclaim.log();
+        }
         Ok(client.map(|client| client.client_id.clone()))
     }
 

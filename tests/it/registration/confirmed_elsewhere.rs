@@ -184,6 +184,7 @@ async fn a_strangers_password_neither_creates_an_organization_nor_opens_the_invi
     let page = owner.follow(&joined).await;
     assert_eq!(world.try_login("acme", ADA, PASSWORD).await.status, 401);
     assert_eq!(world.refresh(&stranger.refresh).await.status, 401);
+    assert_eq!(world.count("SELECT count(*) FROM audit_events WHERE action = 'user.reclaim'").await, 1);
     assert_eq!(owner.submit(&page, &[("do", "create"), ("name", "Own")]).await.answer.status, 200);
     assert_eq!(world.stored_member_roles().await, ["owner", "owner"]);
     drop(owner);
