@@ -50,6 +50,10 @@ check_installation() {
   refused 'a master key that master-keys.env lacks' install
   cp "$work/master-keys.env" "$site/secrets/"
   create_tenant
+  rm "$site/secrets/installed"
+  play install
+  ! grep -q 'token=' "$work/play.log" || die "the play has invited an administrator to a cluster that is in use"
+  [[ -e $site/secrets/installed ]] || die "the play has not noted again that the cluster has run"
 }
 
 upgrade_cluster() {

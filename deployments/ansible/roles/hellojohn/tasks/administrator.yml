@@ -3,8 +3,8 @@
   ansible.builtin.command:
     argv: ["{{ hellojohn_scripts }}/invite-administrator", "{{ hellojohn_administrator }}"]
   register: hellojohn_invitation
-  until: hellojohn_invitation.stderr is not search('rate_limited')
+  until: hellojohn_invitation.stderr is not search('too_many_requests')
   retries: 4
   delay: 20
-  changed_when: true
+  changed_when: hellojohn_invitation.stdout != ''
   when: hellojohn_is_first and (hellojohn_secrets ~ '/installed') is not file

@@ -23,6 +23,7 @@
         msg:
           - Open this link within a day, and choose the password or passkey of {{ hellojohn_administrator }}. It works once.
           - "{{ hellojohn_invitation.stdout }}"
+      when: hellojohn_invitation.stdout != ''
 
     - name: Note that the cluster has run
       ansible.builtin.copy:
