@@ -9,6 +9,7 @@ use hellojohn_control::Timestamp;
 
 use super::archive::summarize_archive;
 use super::folder::BackupFolder;
+use super::manifest::BackupManifest;
 
 /// The clocks of two healthy machines differ by less.
 const CLOCK_SKEW: Duration = Duration::from_secs(3600);
@@ -39,7 +40,11 @@ impl ArchiveChoice {
             Ok(summary) => summary,
             Err(error) => return Err(name_readable_archive(error, folder, &newest, made_at, config).await),
         };
-        if self == Self::Newest || state.tenants > 0 && manifest.is_complete() {
+        if self == Self::Newest {
+            return Ok(newest);
+        }
+        if state.tenants > 0 && manifest.is_complete() {
+            Box::pin(check_hides_no_users(folder, &newest, &manifest, config)).await?;
             return Ok(newest);
         }
         for name in folder.older_archives(made_at).await? {
@@ -70,6 +75,31 @@ impl ArchiveChoice {
         }
         Ok(newest)
     }
+}
+
+/// After a loss, a pipeline can create the tenants again in an empty cluster. Its archive must not hide the one with their users.
+async fn check_hides_no_users(
+    folder: &BackupFolder,
+    newest: &str,
+    manifest: &BackupManifest,
+    config: &Config,
+) -> Result<(), CommandError> {
+    let users = manifest.users();
+    if manifest.accepts_fewer_users || users.is_empty() || users.values().any(|count| *count > 0) {
+        return Ok(());
+    }
+    for name in folder.older_archives(manifest.made_at).await? {
+        let Ok((older, _)) = summarize_archive(folder, &name, config).await else { continue };
+        if older.users().into_iter().any(|(slug, count)| count > 0 && users.contains_key(slug)) {
+            let (newest, place) = (folder.place_of(newest), folder.place_of(&name));
+            return Err(CommandError::usage(format!("{newest} has no users, and its tenants had some"))
+                .remedy(format!("name that archive, or the newest one with their users: {place}")));
+        }
+        if older.accepts_fewer_users {
+            break;
+        }
+    }
+    Ok(())
 }
 
 /// The command takes no older archive by itself, because its own master keys may be the outdated ones.

@@ -34,7 +34,8 @@ async fn the_loss_of_the_users_deletes_no_archive_and_their_restore_ends_the_ses
     host.fails("backup", 4, "has no tables");
     world.db.database().migrate().await.unwrap();
     host.fails("backup", 4, "another one than before");
-    host.fails("restore --missing-only", 4, "another one than before");
+    host.fails("restore --missing-only", 2, &format!("the newest one with their users: {good}"));
+    host.fails(&format!("restore {good} --missing-only"), 4, "another one than before");
 
     world.db.replace_by_empty().await;
     host.succeeds(&format!("restore {good}"));
