@@ -67,8 +67,9 @@ impl RestoreBackup {
         let (number, database) = backup.manifest.dump_of(&part)?;
         let bucket = target_bucket(&backup.manifest, &self.skip, config)?;
 
-        // A tenant that exists keeps its database. A deleted one goes back to where it was.
         let (running, _) = download_snapshot(ACTOR, &self.address, false, config, context).await?;
+        check_format(format_of(&backup.snapshot), format_of(&running))?;
+        // A tenant that exists keeps its database. A deleted one goes back to where it was.
         let home = if tenant_in(&running, slug).is_some() {
             &running
         } else {
@@ -265,4 +266,29 @@ async fn check_none_left_in_global(slug: &Slug, config: &Config) -> Result<(), C
 
 fn tenant_in<'a>(state: &'a Archive, slug: &Slug) -> Option<&'a TenantImage> {
     state.image().tenants.iter().find(|image| image.tenant.slug == *slug)
+}
+
+fn format_of(state: &Archive) -> u16 {
+    state.image().formation.as_ref().map_or(0, |formation| formation.format)
+}
+
+/// The tenant's documents enter the log as they are, and a node of the older release cannot read their new fields.
+fn check_format(saved: u16, running: u16) -> Result<(), CommandError> {
+    if saved <= running {
+        return Ok(());
+    }
+    let what = format!("the archive has format {saved}, and the cluster still writes format {running}");
+    Err(CommandError::new(ExitKind::Conflict, what)
+        .remedy("name an older archive, or make the upgrade final with `hellojohn cluster format raise`"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_tenant_of_a_newer_format_waits_for_the_upgrade() {
+        assert!(check_format(7, 8).is_ok() && check_format(8, 8).is_ok());
+        assert!(check_format(8, 7).is_err_and(|error| error.what.contains("still writes format 7")));
+    }
 }
