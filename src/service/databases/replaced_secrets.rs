@@ -6,7 +6,9 @@ use std::sync::Arc;
 
 use hellojohn_cluster::Sealing;
 use hellojohn_control::audit::{AuditRecord, ChangedMember};
-use hellojohn_control::documents::{Client, HookKind, MemberValue as _, SecretField, Tenant, TenantStatus};
+use hellojohn_control::documents::{
+    Client, HookKind, MemberValue as _, SecretField, Tenant, TenantSmtp, TenantStatus,
+};
 use hellojohn_control::image::TenantImage;
 use hellojohn_control::{Sealed, TenantEntry};
 use serde_json::{Value, json};
@@ -204,13 +206,17 @@ impl LaterChanges<'_> {
             }
         }
         for (name, target) in &mut saved.provisioning {
-            if let Some(now) = present.provisioning.get(name).filter(|now| now.url != target.url) {
+            if let Some(now) = present
+                .provisioning
+                .get(name)
+                .filter(|now| (&now.url, &now.token_url) != (&target.url, &target.token_url))
+            {
                 target.clone_from(now);
                 moved.push(format!("provisioning.{name}"));
             }
         }
         if let (Some(smtp), Some(now)) = (&mut saved.smtp, &present.smtp)
-            && (&smtp.host, smtp.port) != (&now.host, now.port)
+            && receivers_of_mail(smtp) != receivers_of_mail(now)
         {
             smtp.clone_from(now);
             moved.push("smtp".to_owned());
@@ -317,6 +323,11 @@ impl LaterChanges<'_> {
         }
         Ok(notes)
     }
+}
+
+/// The token endpoint gets the client secret, which can stay the same when its URL changes.
+fn receivers_of_mail(smtp: &TenantSmtp) -> (&str, u16, Option<&str>) {
+    (&smtp.host, smtp.port, smtp.oauth.as_ref().map(|oauth| oauth.token_url.as_str()))
 }
 
 /// A record that was too large for its difference may have touched anything.

@@ -203,6 +203,14 @@ async fn a_receiver_that_has_moved_with_its_secret_stays_moved() {
         assert_eq!(settings()[setting], present[setting]);
         assert!(notes.contains(&format!("settings.{setting}")), "{notes}");
     }
+
+    let oauth =
+        json!({"tokenUrl": "https://former.example/token", "clientId": "mailer", "clientSecret": "secret"});
+    world.set(json!({"smtp": {"username": "mailer", "oauth": oauth}})).await;
+    host.succeeds("backup");
+    world.set(json!({"smtp": {"oauth": {"tokenUrl": "https://present.example/token"}}})).await;
+    host.succeeds("restore --tenant acme --replace");
+    assert_eq!(settings()["smtp"]["oauth"]["tokenUrl"], "https://present.example/token");
     world.end().await;
 }
 
