@@ -20,6 +20,9 @@ const PIECE: usize = 64 * 1024;
 /// A table that gets so many rows is analysed. With old statistics, each check of a foreign key can read the whole tenant.
 const MANY_ROWS: u64 = 500;
 
+/// Triggers compute these anew in the target. The result depends on the database's encoding, so it may differ.
+const COMPUTED_COLUMNS: &[&str] = &["search_words", "name_order"];
+
 /// A row without content stands for a deleted one.
 const STAGING: &str =
     "CREATE TEMPORARY TABLE staged_rows (table_name text, key jsonb, content text) ON COMMIT DROP";
@@ -124,9 +127,11 @@ impl<'a> TenantCopy<'a> {
             if self.merged.contains(name) {
                 continue;
             }
+            let mut compared = columns.clone();
+            compared.retain(|column| !COMPUTED_COLUMNS.contains(&column.as_str()));
             let statement = format!(
                 "SELECT concat(count(*), ' ', sum(hashtextextended(ROW({})::text COLLATE \"C\", 0))) FROM {name} WHERE {}",
-                listed("", columns),
+                listed("", &compared),
                 owned_by(name, self.tenant)
             );
             let (there, here): (String, String) =

@@ -81,6 +81,8 @@ async fn writes_during_the_copy_arrive_and_the_fence_stops_later_ones() {
     world.sql("DELETE FROM users WHERE email = 'ben@example.com'").await;
     world.sql(r#"UPDATE users SET email_key = 'new@example.com', given_name = E'"(\\\n\t,é', family_name = '', custom = '{"a": null}'"#).await;
     world.holder("acme", ANN).await;
+    // As in a database with another encoding, or in a dump of one.
+    world.sql("UPDATE users SET name_order = 'folded otherwise'").await;
     // So that the statements of every table run.
     for name in tenant_tables() {
         execute(
@@ -90,6 +92,7 @@ async fn writes_during_the_copy_arrive_and_the_fence_stops_later_ones() {
         .await;
     }
     copy.compare().await.unwrap();
+    world.sql("UPDATE users SET search_words = ''").await;
 
     let mut writer = world.db.connection().await;
     writer.execute("BEGIN; UPDATE users SET locale = 'es'").await.unwrap();
