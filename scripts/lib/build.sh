@@ -32,6 +32,9 @@ sources_checksum() (
   {
     # cksum fails on a file that was deleted; its missing line changes the sum.
     git ls-files -z --cached --others --exclude-standard | LC_ALL=C sort -z | xargs -0 cksum -- 2>/dev/null || true
+    # A script that is no longer executable has the same content.
+    git ls-files -z --cached --others --exclude-standard |
+      xargs -0 sh -c 'find "$@" -prune -perm -u+x' sh 2>/dev/null | LC_ALL=C sort || true
     # The program names its commit.
     git rev-parse --quiet --verify HEAD || true
     env | grep -E '^(RUSTFLAGS|CARGO_(BUILD_|ENCODED_)RUSTFLAGS|CARGO_PROFILE_[A-Z_]+)=' | LC_ALL=C sort || true
