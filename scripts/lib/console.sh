@@ -63,7 +63,7 @@ WITH weights AS (
 INSERT INTO audit_events (tenant, at, id, action, outcome, reason, actor, target, client_id, request_id, ip)
 SELECT 'crowd', at, id::uuid, 'user.login', CASE WHEN luck < 0.06 THEN 'refused' ELSE 'ok' END,
     CASE WHEN luck < 0.04 THEN 'wrong_password' WHEN luck < 0.053 THEN 'unknown_user' WHEN luck < 0.06 THEN 'not_allowed' END,
-    'crowd/' || user_id, user_id, 'app' || 1 + floor(random() * random() * :clients), id, '192.0.2.1'
+    'crowd/' || user_id, user_id, 'app' || 1 + floor(random() * random() * :clients), id, '203.0.113.1'
 FROM logins;
 SQL
   psql <<'SQL'
