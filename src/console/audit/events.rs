@@ -8,7 +8,7 @@ use hellojohn_http::pages::table::ListTable;
 use hellojohn_texts::device;
 use serde_json::{Value, json};
 
-use super::names::UserNames;
+use super::names::{UserNames, name_client};
 use super::sentences::{RecordedAction, reason_text};
 use crate::frame::api::ApiProblem;
 use crate::frame::visit::Visit;
@@ -33,7 +33,11 @@ pub(crate) async fn tell_events(visit: &Visit, page: PageOf<AuditItem>) -> Count
     let names = UserNames::read(visit, &actions).await;
     let language = visit.requester.language;
     let row = |event: &AuditItem| {
+        // The sentence of a login names no application, but the reason of a refusal can be the application's.
+        let is_refused_login = event.action == AccountAction::Login.as_str() && event.reason.is_some();
+        let refused_at = event.client_id.as_deref().filter(|_| is_refused_login);
         json!({
+            "refused_at": refused_at.map(|client| [name_client(visit, &event.tenant_id, client)]),
             "sentence": action_of(event).tell(&names),
             "reason": event.reason.as_deref().map(|reason| reason_text(language, reason)),
             "device": event.user_agent.as_deref().map(|agent| device(language, Some(agent))),

@@ -127,6 +127,7 @@ async fn history_audit_and_changes_speak_in_sentences() {
     for words in ["could not log in:", "Our &lt;wiki&gt;", "Wrong password", "Old phone"] {
         page.says(200, words);
     }
+    page.says(200, r#"password</span> · <a href="&#x2f;tenants&#x2f;acme&#x2f;applications&#x2f;web">"#);
     assert!(!page.text().contains(">Unlock<"), "one wrong password locks nothing");
     for (step, sentence) in
         [("end_session", "ended a session of"), ("remove_passkey", "removed a passkey of")]
