@@ -17,7 +17,7 @@ use serde_json::json;
 
 use super::goals::TargetSetup;
 use super::sender::TargetSender;
-use super::steps::{ProvenSteps, ignored_attributes};
+use super::steps::{ProvenSteps, UnprovenMembers, ignored_attributes};
 use crate::Error;
 
 /// After so many ignored updates, the account stops failing, and only a pass sends the attribute again.
@@ -94,7 +94,7 @@ pub(super) struct AccountRequests<'a> {
     pub(super) setup: TargetSetup<'a>,
     pub(super) steps: ProvenSteps<'a>,
     /// Servers lose changes that reach a group at the same time, and two accounts would create a group twice.
-    pub(super) groups_turn: tokio::sync::Mutex<()>,
+    pub(super) groups_turn: tokio::sync::Mutex<UnprovenMembers>,
 }
 
 impl AccountRequests<'_> {

@@ -6,11 +6,21 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use hellojohn_connectors::outbound::ScimCallError;
 use hellojohn_domain::provisioning::TrackedAccount;
+use hellojohn_domain::provisioning::messages::FoundResource;
+use hellojohn_domain::provisioning::profile::MembershipRead;
 
 use super::accounts::{AccountRequests, AttemptResult, StepErrors};
 
 /// The remote id of each group, by its name.
 type KnownGroups = BTreeMap<String, String>;
+
+struct SentAddition {
+    /// How errors name it.
+    step: String,
+    /// The remote id, and the name under which it is stored.
+    group: String,
+    name: String,
+}
 
 impl AccountRequests<'_> {
     pub(super) async fn leave_groups(
@@ -48,8 +58,8 @@ impl AccountRequests<'_> {
         errors: &mut StepErrors,
     ) -> AttemptResult<()> {
         let Some(id) = user.remote.id.clone().filter(|_| !user.goal.groups.is_empty()) else { return Ok(()) };
-        let _turn = self.groups_turn.lock().await;
-        let known = self.read_groups().await?;
+        let mut unproven = self.groups_turn.lock().await;
+        let (known, mut sent) = (self.read_groups().await?, Vec::new());
         for name in self.wanted_groups(user) {
             let step = format!("joining the group {name}");
             let group = if let Some(group) = known.get(&name) {
@@ -58,9 +68,38 @@ impl AccountRequests<'_> {
                 let set_up = Box::pin(self.set_up_group(&known, &name, errors)).await;
                 errors.note(&step, set_up)?
             };
-            if let Some(group) = group {
-                errors.note(&step, Box::pin(self.join(user, &id, &group, &known, &name)).await)?;
+            let Some(group) = group else { continue };
+            let name = stored_name(&known, &group).unwrap_or(&name).to_owned();
+            if errors.note(&step, Box::pin(self.join(user, &id, &group, &name)).await)? == Some(false) {
+                unproven.insert((group.clone(), id.clone()));
+                sent.push(SentAddition { step, group, name });
             }
+        }
+        // The other accounts send their additions before the proof, so that one read of a group serves them all.
+        drop(unproven);
+        Box::pin(self.prove_additions(user, &id, sent, errors)).await
+    }
+
+    /// A group can be large, so the account's own `groups` are read first (RFC 7643 §4.1.2).
+    async fn prove_additions(
+        &self,
+        user: &mut TrackedAccount,
+        id: &str,
+        sent: Vec<SentAddition>,
+        errors: &mut StepErrors,
+    ) -> AttemptResult<()> {
+        let mut account = FoundResource::unread(id);
+        if !sent.is_empty() && self.steps.0.profile.membership_read == MembershipRead::Group {
+            account = errors.note("account", self.steps.read_account(id).await)?.unwrap_or(account);
+        }
+        for SentAddition { step, group, name } in sent {
+            let proven = if account.lists("groups", &group) == Some(true) {
+                Ok(true)
+            } else {
+                let mut unproven = self.groups_turn.lock().await;
+                Box::pin(self.steps.prove_member(&group, id, &mut unproven)).await.map(|()| true)
+            };
+            errors.note(&step, Box::pin(self.note_addition(user, &group, &name, proven)).await)?;
         }
         Ok(())
     }
@@ -116,32 +155,38 @@ impl AccountRequests<'_> {
         Ok(group)
     }
 
+    /// Returns whether the membership is proven already.
     async fn join(
         &self,
         user: &mut TrackedAccount,
         id: &str,
         group: &str,
-        known: &KnownGroups,
         name: &str,
-    ) -> AttemptResult<()> {
+    ) -> AttemptResult<bool> {
         let may_be_member = match user.remote.groups.get(group) {
-            Some(true) => return Ok(()),
+            Some(true) => return Ok(true),
             Some(false) => true,
             None => user.remote.was_found,
         };
         user.remote.groups.insert(group.to_owned(), false);
         self.save(user).await?;
-        let added = if may_be_member {
-            Box::pin(self.steps.add_member(group, id)).await
-        } else {
-            Box::pin(self.steps.add_new_member(group, id)).await
-        };
-        if matches!(added, Err(ScimCallError::Missing(_))) {
-            self.forget_if_gone(group, stored_name(known, group).unwrap_or(name)).await?;
+        let is_shown = Box::pin(self.steps.send_member(group, id, may_be_member)).await;
+        self.note_addition(user, group, name, is_shown).await
+    }
+
+    async fn note_addition(
+        &self,
+        user: &mut TrackedAccount,
+        group: &str,
+        name: &str,
+        is_shown: Result<bool, ScimCallError>,
+    ) -> AttemptResult<bool> {
+        if matches!(is_shown, Err(ScimCallError::Missing(_))) {
+            self.forget_if_gone(group, name).await?;
         }
-        added?;
-        user.remote.groups.insert(group.to_owned(), true);
-        Ok(())
+        let is_shown = is_shown?;
+        user.remote.groups.insert(group.to_owned(), is_shown);
+        Ok(is_shown)
     }
 
     /// `name` is `None` for a group that is forgotten, because the application had lost it.

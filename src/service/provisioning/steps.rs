@@ -33,6 +33,9 @@ const NOT_RENAMED: &str = "it took the request, but the group has its former nam
 const NOT_ADDED: &str = "it took the request, but does not show the user as a member; check the profile";
 const NOT_REMOVED: &str = "it took the request, but the user is still a member; check the profile";
 
+/// The remote ids of group and account, for each addition that was sent and not yet seen.
+pub(super) type UnprovenMembers = BTreeSet<(String, String)>;
+
 pub(super) struct ProvenSteps<'a>(pub(super) ScimClient<'a>);
 
 impl ProvenSteps<'_> {
@@ -290,31 +293,55 @@ impl ProvenSteps<'_> {
         if is_gone { Ok(()) } else { Err(Refused(STILL_THERE.to_owned())) }
     }
 
-    /// Some servers store a member twice, so a present one is not sent.
     pub(super) async fn add_member(&self, group: &str, account_id: &str) -> CallResult<()> {
-        if self.read_membership(group, account_id).await? == Some(true) {
+        if self.send_member(group, account_id, true).await? {
             return Ok(());
         }
-        self.add_new_member(group, account_id).await
+        let mut unproven = UnprovenMembers::from([(group.to_owned(), account_id.to_owned())]);
+        self.prove_member(group, account_id, &mut unproven).await
     }
 
-    /// For an account that cannot be a member yet. It saves the first read, which can be the whole group.
-    pub(super) async fn add_new_member(&self, group: &str, account_id: &str) -> CallResult<()> {
+    /// The first half of `add_member`. Returns whether the server has shown the member already.
+    pub(super) async fn send_member(
+        &self,
+        group: &str,
+        account_id: &str,
+        may_be_member: bool,
+    ) -> CallResult<bool> {
+        // Some servers store a member twice, so a present one is not sent.
+        if may_be_member && self.read_membership(group, account_id).await? == Some(true) {
+            return Ok(true);
+        }
         let response = if self.0.profile.member_removal == MemberRemovalForm::Put {
             self.put_membership(group, account_id, true).await?
         } else {
             let operations = [member_addition(account_id)];
             Box::pin(self.0.patch(Groups, group, &operations)).await?
         };
-        // A response with the whole group is the second read.
-        let is_shown = response
-            .and_then(|group| FoundResource::read(group).ok())
-            .is_some_and(|group| group.lists("members", account_id) == Some(true));
-        if is_shown || self.read_membership(group, account_id).await? == Some(true) {
-            Ok(())
-        } else {
-            Err(Refused(NOT_ADDED.to_owned()))
+        let shown = response.and_then(|group| FoundResource::read(group).ok());
+        Ok(shown.is_some_and(|group| group.lists("members", account_id) == Some(true)))
+    }
+
+    /// The second half of `add_member`. A read of the whole group also proves the other members that wait for one.
+    pub(super) async fn prove_member(
+        &self,
+        group: &str,
+        account_id: &str,
+        unproven: &mut UnprovenMembers,
+    ) -> CallResult<()> {
+        let own = (group.to_owned(), account_id.to_owned());
+        if !unproven.contains(&own) {
+            return Ok(());
         }
+        let is_shown = if self.0.profile.membership_read == MembershipRead::Group {
+            let read = self.read_group(group).await?;
+            unproven
+                .retain(|(joined, member)| joined != group || read.lists("members", member) != Some(true));
+            !unproven.contains(&own)
+        } else {
+            self.read_membership(group, account_id).await? == Some(true)
+        };
+        if is_shown { Ok(()) } else { Err(Refused(NOT_ADDED.to_owned())) }
     }
 
     /// The removal is also sent if the first read shows nothing, because the user could otherwise keep a right.

@@ -322,3 +322,21 @@ async fn an_ignored_first_value_arrives_with_the_next_comparison() {
     assert_eq!(server.account(U1)["name"]["familyName"], "First");
     world.end().await;
 }
+
+#[tokio::test]
+async fn a_new_member_costs_no_read_of_the_whole_group() {
+    // Both respond to an addition with 204. Only Slack's accounts have `groups`.
+    for (dialect, most_reads) in [(ScimDialect::Slack, 1), (ScimDialect::Lenient, 39)] {
+        let (world, server) = (world_with_loopback().await, FakeScimServer::speaking(dialect).await);
+        let wiki = ProvisionedWiki::set_up(&world, &server.url).await;
+        wiki.add_staff(40).await;
+        wiki.start().await;
+        wiki.settle().await;
+        let log = server.state().log.clone();
+        let reads = log.iter().filter(|seen| seen.method == Method::GET && seen.path.starts_with("Groups/"));
+        let reads = reads.count();
+        assert!(reads <= most_reads, "{dialect:?}: {reads}");
+        assert_eq!(server.members("staff").len(), 40);
+        world.end().await;
+    }
+}
