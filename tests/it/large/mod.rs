@@ -10,5 +10,6 @@ async fn ten_thousand_users_move_to_another_installation() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn ten_thousand_users_arrive_without_a_twin() {
-    Box::pin(send_users_to_an_unreliable_server(10_000)).await;
+    // Each retry reads the whole group, which is slow without optimisation. So faults are rarer than with few users.
+    Box::pin(send_users_to_an_unreliable_server(10_000, 367)).await;
 }

@@ -188,16 +188,16 @@ async fn outbound_scim_pauses_when_a_directory_loses_everybody() {
     world.end().await;
 }
 
-pub(crate) async fn send_users_to_an_unreliable_server(count: u32) {
+pub(crate) async fn send_users_to_an_unreliable_server(count: u32, fault_cycle: usize) {
     let (world, server) = (world_with_loopback().await, FakeScimServer::start().await);
-    server.state().is_unreliable = true;
+    server.state().fault_cycle = Some(fault_cycle);
     let wiki = ProvisionedWiki::set_up(&world, &server.url).await;
     wiki.add_staff(count).await;
     wiki.start().await;
-    for arrived in (50..=count).step_by(50) {
-        wiki.run_until(|status| status.accounts.active >= i64::from(arrived)).await;
+    // Each wait has its own limit. An account that waits for a retry can be active already, so `pending` counts.
+    for left in (0..count).step_by(50).rev() {
+        wiki.run_until(|status| status.accounts.pending <= i64::from(left)).await;
     }
-    wiki.settle().await;
     let (users, groups, count) = (server.all("Users"), server.all("Groups"), usize::try_from(count).unwrap());
     let names: BTreeSet<String> = users.iter().map(|user| user["userName"].to_string()).collect();
     assert_eq!((users.len(), names.len(), groups.len()), (count, count, 1));
@@ -207,7 +207,7 @@ pub(crate) async fn send_users_to_an_unreliable_server(count: u32) {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn users_arrive_without_a_twin_through_429s_and_lost_responses() {
-    Box::pin(send_users_to_an_unreliable_server(210)).await;
+    Box::pin(send_users_to_an_unreliable_server(210, 37)).await;
 }
 
 #[tokio::test]

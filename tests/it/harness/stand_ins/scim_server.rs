@@ -66,8 +66,8 @@ pub(crate) struct ScimServerState {
     pub(crate) access_tokens: Vec<String>,
     /// The form of each granted request to the token endpoint.
     pub(crate) token_requests: Vec<BTreeMap<String, String>>,
-    /// Some requests get 429. Others have their effect, and a gateway loses their response.
-    pub(crate) is_unreliable: bool,
+    /// Of so many requests, one gets 429. Two have their effect, and a gateway loses their response.
+    pub(crate) fault_cycle: Option<usize>,
     pub(super) last_id: u32,
     choose_fault: Option<FaultChooser>,
 }
@@ -191,13 +191,13 @@ impl ScimServerState {
     }
 
     fn fault_of(&mut self, request: &SeenScimRequest) -> Option<ScimMishap> {
-        match self.requests % 37 {
-            10 if self.is_unreliable => Some(ScimMishap::Respond {
+        match self.fault_cycle.map(|cycle| self.requests % cycle) {
+            Some(10) => Some(ScimMishap::Respond {
                 status: 429,
                 headers: vec![("retry-after", "1".to_owned())],
                 body: Value::Null,
             }),
-            20 | 27 if self.is_unreliable => Some(ScimMishap::LoseResponse),
+            Some(20 | 27) => Some(ScimMishap::LoseResponse),
             _ => self.choose_fault.as_mut().and_then(|choose| choose(request)),
         }
     }
