@@ -48,9 +48,18 @@ fn check(is_public: bool, pattern: &str, presented: &str) {
     let used = client.wildcard_use(RedirectKind::Login, presented).unwrap();
     assert!(!used.uri.contains(['?', '#', ';']));
     if !used.has_parameters {
-        let exact = client.merged(&client.replace_wildcards(&[used.uri], &[]), CLAIMS_FORMAT).unwrap();
-        assert!(exact.allows_redirect_uri(presented) && !exact.has_wildcards());
+        let is_http_in_capitals = is_http_in_capitals(&used.uri);
+        match client.merged(&client.replace_wildcards(&[used.uri], &[]), CLAIMS_FORMAT) {
+            Ok(exact) => assert!(exact.allows_redirect_uri(presented) && !exact.has_wildcards()),
+            Err(errors) => assert!(is_http_in_capitals, "{errors:?}"),
+        }
     }
+}
+
+/// A wildcard matches a host in any case, but an exact URI counts as loopback only in lower case.
+fn is_http_in_capitals(uri: &str) -> bool {
+    let host = uri.strip_prefix("http://").and_then(|rest| rest.split('/').next());
+    host.is_some_and(|host| host.contains(|sign: char| sign.is_ascii_uppercase()))
 }
 
 fn check_is_below(prefix: &Url, url: &Url, is_public: bool) {
