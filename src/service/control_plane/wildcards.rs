@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use hellojohn_api::operations::used_uris::{ChosenUris, UsedUri, UsedUris};
 use hellojohn_control::documents::{Client, ClientPatch, RedirectKind, Tenant};
+use hellojohn_control::validate::DocumentErrors;
 use hellojohn_control::{ClientId, Slug};
 use hellojohn_store::pg::oauth::used_uris::{MAX_USED_URIS, UsedUriRow};
 
@@ -113,6 +114,8 @@ fn choose_uris(used: &UsedUris, chosen: ChosenUris) -> Result<(Vec<String>, Vec<
     }
     check_recorded(LOGINS, &logins, &used.redirect_uris)?;
     check_recorded(LOGOUTS, &logouts, &used.post_logout_redirect_uris)?;
+    check_valid_as_exact(LOGINS, &logins)?;
+    check_valid_as_exact(LOGOUTS, &logouts)?;
     Ok((logins, logouts))
 }
 
@@ -134,4 +137,19 @@ fn check_recorded(field: &str, chosen: &[String], used: &[UsedUri]) -> Result<()
         "is not among the URIs that were used without parameters; add it to the client's {field} yourself"
     );
     Err(Error::invalid_field(format!("{field}[{index}]"), "not_recorded", why))
+}
+
+/// A wildcard matches a host in any case, but an exact `http` URI needs `localhost` in lower case.
+fn check_valid_as_exact(field: &'static str, chosen: &[String]) -> Result<()> {
+    let is_refused = |uri: &&String| {
+        let mut errors = DocumentErrors::default();
+        errors.redirect_pattern(field, uri);
+        errors.into_result().is_err()
+    };
+    let Some(uri) = chosen.iter().find(is_refused) else { return Ok(()) };
+    let why = format!(
+        "{uri} cannot be an exact URI, because http needs localhost in lower case; correct it in the application, \
+         and then name the URIs to keep"
+    );
+    Err(Error::invalid_field(field, "invalid_url", why))
 }

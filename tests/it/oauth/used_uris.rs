@@ -116,6 +116,23 @@ async fn parameters_are_not_stored_and_need_a_choice() {
 }
 
 #[tokio::test]
+async fn localhost_in_capitals_is_refused_by_name() {
+    let (world, cookie) = shop().await;
+    world.put_client("acme", "app", wildcards("http://localhost/*")).await;
+    let (capitals, lower) = ("http://LOCALHOST/back", "http://localhost/back");
+    for uri in [capitals, lower] {
+        log_in_at(&world, &cookie, uri).await;
+    }
+    let refused = adopt(&world, json!({})).await;
+    assert_eq!(refused.errors(), ["redirect_uris: invalid_url"]);
+    let message = text_of(&refused.json()["errors"][0], "message");
+    assert!(message.contains(capitals) && message.contains("lower case"), "{message}");
+    assert_eq!(adopt(&world, json!({"redirect_uris": [lower]})).await.status, 200);
+    assert_eq!(stored_app(&world).redirect_uris, [CALLBACK, lower]);
+    world.end().await;
+}
+
+#[tokio::test]
 async fn a_full_list_takes_no_more_and_says_so() {
     let (world, cookie) = shop().await;
     log_in_at(&world, &cookie, CART).await;
