@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use crate::harness::api::NodeApi;
 use crate::harness::cluster::{PATIENCE, SECRETBOX_MASTER_KEY, SIGNING_MASTER_KEY};
+use crate::harness::node::until;
 use crate::harness::postgres::TestDb;
 use crate::harness::process::{BINARY, NodeProcess, free_port, run, start_process};
 use crate::harness::stand_ins::silent_server::dead_port;
@@ -301,8 +302,10 @@ async fn another_master_key_than_before_is_refused_and_named() {
     let mut process = start(&with(others[0]));
     ready_says(&node, &process, 503, "keystore_failed").await;
     let api = NodeApi::new(&format!("http://{}", node.env["SERVER_ADDR"])).bearer(token.trim());
-    let refused = api.post("/v1/admin/keys/rotate", serde_json::json!({})).await.expect(503);
-    assert_eq!(refused.code(), "node_failed", "nobody else would open the new key");
+    let rotate = || api.post("/v1/admin/keys/rotate", serde_json::json!({}));
+    // The node can find its key wrong before it has elected itself.
+    until("the lead", || async { rotate().await.expect(503).code() != "no_leader" }).await;
+    assert_eq!(rotate().await.expect(503).code(), "node_failed", "nobody else would open the new key");
     process.kill9().unwrap();
     assert!(!noted.exists());
     let mut process = node.start();
