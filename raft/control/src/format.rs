@@ -113,8 +113,13 @@ impl Command {
             Command::RecordDatabase { .. }
             | Command::AcceptDatabase { .. }
             | Command::MoveTenant { .. }
-            | Command::RestoreTenant { .. }
             | Command::RecordRestore { .. } => DATABASES_FORMAT,
+            // The documents enter the log as they are. Their keys and stored members need no later format.
+            Command::RestoreTenant { image, .. } => {
+                let clients = image.clients.iter().map(|client| client.stored_format());
+                let scopes = image.scopes.scopes.iter().map(Scope::format);
+                clients.chain(scopes).chain([image.tenant.stored_format()]).fold(DATABASES_FORMAT, u16::max)
+            }
             Command::PutTenant { patch, .. } => Tenant::patch_format(patch),
             Command::PutScopes { scopes, .. } => {
                 scopes.iter().map(Scope::format).max().unwrap_or(FIRST_FORMAT)

@@ -272,7 +272,7 @@ fn format_of(state: &Archive) -> u16 {
     state.image().formation.as_ref().map_or(0, |formation| formation.format)
 }
 
-/// The tenant's documents enter the log as they are, and a node of the older release cannot read their new fields.
+/// The leader checks only the documents. A node of the older release would also misread the rows and a sealed DSN.
 fn check_format(saved: u16, running: u16) -> Result<(), CommandError> {
     if saved <= running {
         return Ok(());

@@ -6,7 +6,8 @@
 
 use std::collections::BTreeSet;
 
-use hellojohn_control::{Batch, Command, Image};
+use hellojohn_control::format::DATABASES_FORMAT;
+use hellojohn_control::{Batch, Command, Image, Timestamp};
 
 use crate::support::{golden_batches, golden_files, golden_machine, machine};
 
@@ -139,6 +140,23 @@ fn applying_the_golden_batches_gives_the_golden_images() {
     }
     assert!(last_was_compared, "the last golden batch needs its image");
     assert_eq!(compared, files.len() - golden_batches().len(), "an image belongs to no batch");
+}
+
+/// Else this release would refuse a restore that an older one has applied.
+#[test]
+fn the_restore_of_a_golden_tenant_needs_no_newer_format_than_its_image() {
+    for (name, text) in golden_files().into_iter().filter(|(name, _)| name.starts_with("image")) {
+        let image = Image::decode(text.as_bytes()).unwrap();
+        let format = image.formation.as_ref().map_or(0, |formation| formation.format).max(DATABASES_FORMAT);
+        for tenant in image.tenants {
+            let restore = Command::RestoreTenant {
+                image: Box::new(tenant),
+                replaces: None,
+                made_at: Timestamp::default(),
+            };
+            assert!(restore.format() <= format, "{name}");
+        }
+    }
 }
 
 #[test]

@@ -115,6 +115,18 @@ macro_rules! document {
                 format
             }
 
+            /// The lowest format that can carry the members that can be set.
+            pub(crate) fn stored_format(&self) -> u16 {
+                let mut format = $crate::format::FIRST_FORMAT;
+                $( $(
+                    let since = $crate::documents::declaration::declare::document!(@option $($since)?);
+                    format = format.max(
+                        $crate::documents::declaration::value::member_format(&self.$field, || -> $ty { $default }, since),
+                    );
+                )* )+
+                format
+            }
+
             /// The strictest class of the fields that a merge patch sets or resets. Unknown names do not count.
             pub fn patch_class(patch: &serde_json::Value) -> $crate::documents::FieldClass {
                 use $crate::documents::FieldClass;
@@ -355,6 +367,10 @@ macro_rules! object {
 
             fn patch_format(patch: &$patch) -> u16 {
                 Self::patch_format(patch)
+            }
+
+            fn stored_format(&self) -> u16 {
+                Self::stored_format(self)
             }
 
             fn inner_class(patch: &serde_json::Value) -> $crate::documents::FieldClass {

@@ -60,6 +60,9 @@ pub trait MemberValue: Clone + PartialEq {
         FIRST_FORMAT
     }
 
+    /// The lowest format that can carry the value as a document stores it.
+    fn stored_format(&self) -> u16;
+
     /// The strictest class of the fields inside the value that a merge patch sets or resets.
     fn inner_class(_patch: &Json) -> FieldClass {
         FieldClass::Harmless
@@ -102,6 +105,13 @@ pub trait MemberValue: Clone + PartialEq {
 /// The parts of [`MemberValue`] for a value without secrets that a patch replaces as a whole.
 macro_rules! replaced_as_a_whole {
     () => {
+        $crate::documents::declaration::value::replaced_as_a_whole!(without stored_format);
+
+        fn stored_format(&self) -> u16 {
+            Self::patch_format(self)
+        }
+    };
+    (without stored_format) => {
         type Patch<S> = Self;
         type Shown<'a>
             = &'a Self
@@ -298,7 +308,11 @@ described_elsewhere!(ClientId, ScopeName);
 
 impl<I: MemberValue + Serialize> MemberValue for Vec<I> {
     type Rule = I::Rule;
-    replaced_as_a_whole!();
+    replaced_as_a_whole!(without stored_format);
+
+    fn stored_format(&self) -> u16 {
+        highest_format(self)
+    }
 
     fn check(&self, rule: I::Rule, field: &str, errors: &mut DocumentErrors) {
         errors.list(field, self);
@@ -353,6 +367,10 @@ impl<T: MemberValue> MemberValue for Option<T> {
 
     fn patch_format(patch: &Self::Patch<Sealed>) -> u16 {
         T::patch_format(patch)
+    }
+
+    fn stored_format(&self) -> u16 {
+        highest_format(self)
     }
 
     fn inner_class(patch: &Json) -> FieldClass {
@@ -440,6 +458,10 @@ impl<T: MemberValue> MemberValue for BTreeMap<String, T> {
         patch.values().filter_map(Patch::as_set).map(T::patch_format).max().unwrap_or(FIRST_FORMAT)
     }
 
+    fn stored_format(&self) -> u16 {
+        highest_format(self.values())
+    }
+
     fn inner_class(patch: &Json) -> FieldClass {
         match patch.as_object() {
             Some(entries) => FieldClass::strictest(entries.values().map(T::inner_class)),
@@ -514,6 +536,10 @@ impl MemberValue for Sealed {
         f(self);
     }
 
+    fn stored_format(&self) -> u16 {
+        FIRST_FORMAT
+    }
+
     fn check(&self, _: Self::Rule, _: &str, _: &mut DocumentErrors) {}
 
     fn shown(&self) -> Option<bool> {
@@ -556,6 +582,20 @@ impl<T: ShowMembers> Serialize for ShownObject<'_, T> {
 /// Defaults are function pointers, so that these functions are compiled once for each type and not for each field.
 pub(crate) fn is_left_out<T: MemberValue>(value: &T, default: fn() -> T, since: Option<u16>) -> bool {
     value.is_absent() || (since.is_some() && *value == default())
+}
+
+/// The lowest format that can carry a member in its document. One that is left out needs none.
+pub(crate) fn member_format<T: MemberValue>(value: &T, default: fn() -> T, since: Option<u16>) -> u16 {
+    if is_left_out(value, default, since) {
+        FIRST_FORMAT
+    } else {
+        value.stored_format().max(since.unwrap_or(FIRST_FORMAT))
+    }
+}
+
+/// The lowest format that can carry all of the values.
+pub(crate) fn highest_format<'a, T: MemberValue + 'a>(values: impl IntoIterator<Item = &'a T>) -> u16 {
+    values.into_iter().map(T::stored_format).fold(FIRST_FORMAT, u16::max)
 }
 
 /// Whether a value is the default.

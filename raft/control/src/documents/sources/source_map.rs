@@ -18,6 +18,7 @@ use sha2::{Digest as _, Sha256};
 use super::source_keys::{IndexedSource, SourceKey};
 use crate::documents::declaration::field_class::sys_admin_paths_below;
 use crate::documents::declaration::schema::{SchemaSide, Schemas};
+use crate::documents::declaration::value::highest_format;
 use crate::documents::{FieldClass, MemberValue, Patch, SecretField};
 use crate::state::json_bytes;
 use crate::validate::DocumentErrors;
@@ -346,6 +347,10 @@ impl<T: IndexedSource> MemberValue for SourceMap<T> {
 
     fn patch_format(patch: &Self::Patch<Sealed>) -> u16 {
         <BTreeMap<String, T> as MemberValue>::patch_format(patch)
+    }
+
+    fn stored_format(&self) -> u16 {
+        highest_format(self.values())
     }
 
     fn inner_class(patch: &Json) -> FieldClass {

@@ -6,8 +6,8 @@ use uuid::Uuid;
 use super::support::{ACME, TestMachine, finding, findings, raised, slug};
 use crate::audit::{AuditImage, AuditRecord, ChainHead, undone_by};
 use crate::databases::{IdentityAtAddress, MoveStep};
-use crate::format::{ACCESS_FORMAT, DATABASES_FORMAT, OWNERS_FORMAT};
-use crate::{Command, Image, Outcome, Reject, Timestamp};
+use crate::format::{ACCESS_FORMAT, DATABASES_FORMAT, OWNERS_FORMAT, PRODUCTS_FORMAT};
+use crate::{Command, Image, Outcome, Reject, ScopesMode, Timestamp};
 
 fn with_acme() -> TestMachine {
     let mut machine = raised(&[DATABASES_FORMAT]);
@@ -115,6 +115,43 @@ fn a_restore_takes_no_domain_or_issuer_from_another_tenant() {
         machine.run(restore).unwrap();
         assert!(machine.view().tenant(&slug(ACME)).unwrap().tenant.revision > saved.revision);
     }
+}
+
+/// Restores acme, as `change` left it in a cluster of the newest format, into a cluster of `format`.
+fn restore_into(format: u16, change: impl Fn(&mut TestMachine)) -> Result<Outcome, Reject> {
+    let mut source = raised(&[PRODUCTS_FORMAT]);
+    change(&mut source);
+    let image = Box::new(Image::of_view(&source.view()).tenants.remove(0));
+    let mut target = raised(&[format]);
+    target.run(Command::DeleteTenant { slug: slug(ACME) }).unwrap();
+    target.run(Command::RestoreTenant { image, replaces: None, made_at: source.at() })
+}
+
+#[test]
+fn a_restore_waits_for_the_format_of_the_tenants_documents() {
+    let waits = |change: &dyn Fn(&mut TestMachine)| {
+        let pending = Reject::UpgradePending { needed: PRODUCTS_FORMAT, format: DATABASES_FORMAT };
+        assert_eq!(restore_into(DATABASES_FORMAT, change).unwrap_err(), pending);
+        restore_into(PRODUCTS_FORMAT, change).unwrap();
+    };
+    for settings in [
+        json!({"smtp": {"host": "smtp.acme.example", "from": "a@acme.example", "maxPerDay": 9}}),
+        json!({"scimSources": {"entra": {"domains": ["acme.example"], "bySetupLink": true}}}),
+    ] {
+        waits(&|machine| drop(machine.tenant(ACME, json!({"settings": settings}))));
+    }
+    for client in [
+        json!({"only_listed_scopes": true}),
+        json!({"claims": {"plan": "org_display_name"}}),
+        json!({"client_type": "confidential", "grant_types": ["client_credentials"], "admin_role": "sys:tenant-users"}),
+    ] {
+        waits(&|machine| drop(machine.client("web", client.clone(), 1)));
+    }
+    let scopes = json!([{"name": "plan", "claim_sources": {"plan": "org_display_name"}}]);
+    waits(&|machine| drop(machine.scopes(scopes.clone(), ScopesMode::Merge)));
+
+    let defaults = json!({"only_listed_scopes": false, "rotate_refresh_tokens": true});
+    restore_into(DATABASES_FORMAT, |machine| drop(machine.client("web", defaults.clone(), 1))).unwrap();
 }
 
 #[test]
