@@ -89,6 +89,8 @@ impl<R: FnMut(MigrationProgress)> MigrationRunner<'_, R> {
         let mut holder = self.database.dial("migrate").await.map_err(MigrationError::Failed)?;
         while !within(ANSWER, take_lock(&mut holder)).await? {
             self.reporter.now_and_then(MigrationProgress::WaitingForOtherRun);
+            let [jitter] = rng::bytes(&OsRng);
+            sleep(Duration::from_millis(100 + u64::from(jitter))).await;
         }
         let ran = tokio::select! {
             ran = self.run_pending(migrations) => ran,
@@ -290,20 +292,20 @@ async fn index_build(connection: &mut PgConnection, name: &str) -> sqlx::Result<
     Ok(Some(MigrationProgress::BuildingIndex { name: name.to_owned(), phase, percent }))
 }
 
-/// Waits a second for the advisory lock. It waits no longer, because a concurrent build in the run that has the lock
-/// waits for every statement that began before it, also for this one.
+/// Takes the advisory lock if it is free. It does not wait for it, because each concurrent build in the run that has
+/// the lock waits for every statement that began before it, also for this one.
 async fn take_lock(holder: &mut PgConnection) -> Result<bool, MigrationError> {
     let name: String = holder.fetch_one("SELECT current_database()::text").await?.try_get(0)?;
     let key = LOCK_FACTOR * i64::from(crc32fast::hash(name.as_bytes()));
     let lock = format!(
-        "BEGIN ISOLATION LEVEL READ COMMITTED; SET LOCAL lock_timeout = '1s'; \
-         SET LOCAL idle_in_transaction_session_timeout = '1min'; SELECT pg_advisory_xact_lock({key})"
+        "BEGIN ISOLATION LEVEL READ COMMITTED; SET LOCAL idle_in_transaction_session_timeout = '1min'; \
+         SELECT pg_try_advisory_xact_lock({key})"
     );
-    match holder.execute(AssertSqlSafe(lock)).await {
-        Ok(_) => Ok(true),
-        Err(error) if is_lock_conflict(&error) => Ok(holder.execute("ROLLBACK").await.map(|_| false)?),
-        Err(error) => Err(error.into()),
+    let is_ours: bool = holder.fetch_one(AssertSqlSafe(lock)).await?.try_get(0)?;
+    if !is_ours {
+        holder.execute("ROLLBACK").await?;
     }
+    Ok(is_ours)
 }
 
 /// Shows the server that the lock's holder lives, and returns only when the lock is lost. It sends no statement: our

@@ -1,10 +1,13 @@
 //! Migrations run once, whichever node comes first, and are refused where they do not fit.
 
-use hellojohn_store::migrate::{Migrations, test_connection};
+use std::time::Duration;
+
+use hellojohn_store::migrate::{MigrationProgress, Migrations, test_connection};
 use hellojohn_store::{Dsn, MigrationError, MigrationState, Outage, StoreError};
 use sqlx::SqlSafeStr as _;
 use sqlx::migrate::{Migration, MigrationType};
 
+use super::migrations_under_load::start;
 use super::{registered, tenant};
 use crate::harness::postgres::TestDb;
 use crate::harness::process::run;
@@ -233,17 +236,20 @@ async fn config_check_counts_the_connections_of_permanent_learners() {
     }
 }
 
-/// Nodes of e250931 take the lock of sqlx.
+/// Nodes of e250931 take the lock of sqlx. A statement that queues for it would hold up each index of the run that has it.
 #[tokio::test]
-async fn a_run_waits_for_the_lock_that_the_first_release_takes() {
+async fn a_run_waits_for_the_lock_that_the_first_release_takes_and_does_not_queue_for_it() {
     let db = TestDb::empty().await;
     let mut older = db.connection().await;
     sqlx::migrate::Migrate::lock(&mut older).await.unwrap();
-    let database = db.database();
-    let run = tokio::spawn(async move { database.migrate().await.unwrap() });
-    let waits = "SELECT EXISTS (SELECT 1 FROM pg_locks l JOIN pg_database d ON d.oid = l.database \
-        WHERE l.locktype = 'advisory' AND NOT l.granted AND d.datname = current_database())";
-    super::eventually_sql(&mut older, waits).await;
+    let (run, mut reports) = start(&db, Migrations::embedded());
+    let queued = "SELECT count(*) FROM pg_locks l JOIN pg_database d ON d.oid = l.database \
+        WHERE l.locktype = 'advisory' AND NOT l.granted AND d.datname = current_database()";
+    while reports.is_empty() && !run.is_finished() {
+        assert_eq!(sqlx::query_scalar::<_, i64>(queued).fetch_one(&mut older).await.unwrap(), 0);
+        tokio::time::sleep(Duration::from_millis(20)).await;
+    }
+    assert!(matches!(reports.recv().await, Some(MigrationProgress::WaitingForOtherRun)));
     sqlx::migrate::Migrate::unlock(&mut older).await.unwrap();
     assert!(run.await.unwrap() > 0);
 }

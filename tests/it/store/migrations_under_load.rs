@@ -41,7 +41,10 @@ async fn impatient(db: &TestDb) -> PgConnection {
     connection
 }
 
-fn start(db: &TestDb, migrations: Migrations) -> (JoinHandle<usize>, UnboundedReceiver<MigrationProgress>) {
+pub(super) fn start(
+    db: &TestDb,
+    migrations: Migrations,
+) -> (JoinHandle<usize>, UnboundedReceiver<MigrationProgress>) {
     let (database, (report, reports)) = (db.database(), unbounded_channel());
     let run = async move {
         database.migrate_to(&migrations, |progress| drop(report.send(progress))).await.unwrap()
