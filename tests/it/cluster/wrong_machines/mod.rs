@@ -55,9 +55,10 @@ impl Production {
     }
 
     async fn fill(cluster: ProcessCluster) -> Self {
-        make_acme(&cluster, &cluster.mint_token()).await;
-        let retention = json!({"settings": {"audit": {"retentionDays": 250}}});
-        let index = cluster.put(&cluster.mint_token(), "/v1/admin/tenants/acme", &retention).await;
+        // From its creation on, because a pass of the sweeps keeps the retention that it began with.
+        let tenant = json!({"name": "acme", "settings": {"audit": {"retentionDays": 250}}});
+        cluster.put(&cluster.mint_token(), "/v1/admin/tenants/acme", &tenant).await;
+        let index = make_acme(&cluster, &cluster.mint_token()).await;
         for name in NAMES {
             cluster.projected(name, index).await;
         }
