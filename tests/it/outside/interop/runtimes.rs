@@ -62,6 +62,8 @@ impl ProgramRuntime {
                 "--disable-pip-version-check",
                 "--no-compile",
                 "--require-hashes",
+                // The file is complete. An older pip would take the newest release for a dependency with an extra.
+                "--no-deps",
                 "--only-binary",
                 ":all:",
             ];
