@@ -114,7 +114,7 @@ impl Command {
             | Command::AcceptDatabase { .. }
             | Command::MoveTenant { .. }
             | Command::RecordRestore { .. } => DATABASES_FORMAT,
-            // The documents enter the log as they are. Their keys and stored members need no later format.
+            // The documents enter the log as they are, so an older node must be able to read each of them.
             Command::RestoreTenant { image, .. } => {
                 let clients = image.clients.iter().map(|client| client.stored_format());
                 let scopes = image.scopes.scopes.iter().map(Scope::format);

@@ -272,7 +272,8 @@ fn format_of(state: &Archive) -> u16 {
     state.image().formation.as_ref().map_or(0, |formation| formation.format)
 }
 
-/// The leader checks only the documents. A node of the older release would also misread the rows and a sealed DSN.
+/// The leader checks only the formats of the documents. The archive can hold more that an older node cannot use, such
+/// as imported passkeys or a DSN with its own CA.
 fn check_format(saved: u16, running: u16) -> Result<(), CommandError> {
     if saved <= running {
         return Ok(());
