@@ -3,7 +3,7 @@
 
 # The newest release. This build must work beside it, and be as fast. `scripts/release --set-version` sets it.
 # shellcheck disable=SC2034 # for the scripts that source this file
-PREVIOUS_RELEASE=69e3a278
+PREVIOUS_RELEASE=bed00a9d
 # shellcheck disable=SC2034 # for the scripts that source this file
 FIRST_RELEASE=e250931
 
