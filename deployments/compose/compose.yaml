@@ -34,7 +34,7 @@ x-confined: &confined
 
 x-node: &node
   <<: *confined
-  image: ${HELLOJOHN_IMAGE:-localhost/hellojohn:0.4.0}
+  image: ${HELLOJOHN_IMAGE:-localhost/hellojohn:0.5.0}
   env_file: .env
   # Longer than HTTP_SHUTDOWN_DELAY and HTTP_SHUTDOWN_GRACE together.
   stop_grace_period: 60s

@@ -69,7 +69,7 @@ pub const PRODUCTS_FORMAT: u16 = 8;
 pub const FIRST_PUBLISHED_FORMAT: u16 = REGISTRATION_FORMAT;
 
 /// The newest format of the product.
-const NEWEST_FORMAT: u16 = 8;
+const NEWEST_FORMAT: u16 = 9;
 
 /// The newest format that this build knows. For tests of upgrades, the feature `next-format` makes it one more.
 pub const FORMAT: u16 = NEWEST_FORMAT + cfg!(feature = "next-format") as u16;

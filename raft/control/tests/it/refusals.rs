@@ -112,14 +112,14 @@ fn an_unknown_command_is_refused_by_name() {
 #[test]
 fn a_newer_batch_is_refused_by_its_version() {
     for document in [
-        r#"{"v":9,"items":[]}"#,
-        r#"{"v":9,"items":[{"command":{"type":"new"}}],"more":1}"#,
-        r#"{"v":9,"more":{}}"#,
+        r#"{"v":10,"items":[]}"#,
+        r#"{"v":10,"items":[{"command":{"type":"new"}}],"more":1}"#,
+        r#"{"v":10,"more":{}}"#,
     ] {
         let error = refusal(document);
         assert!(
             error.starts_with(
-                "log entry has format version 9, this release knows versions up to 8; upgrade this node"
+                "log entry has format version 10, this release knows versions up to 9; upgrade this node"
             ),
             "{error}"
         );
@@ -147,11 +147,11 @@ fn a_batch_has_exactly_a_version_and_items() {
 
 #[test]
 fn a_newer_image_is_refused_by_its_version() {
-    let error = Image::decode(br#"{"v":9,"everything":"new"}"#).unwrap_err();
-    assert!(matches!(error, ImageError::UnknownVersion { found: 9 }));
+    let error = Image::decode(br#"{"v":10,"everything":"new"}"#).unwrap_err();
+    assert!(matches!(error, ImageError::UnknownVersion { found: 10 }));
     assert_eq!(
         error.to_string(),
-        "snapshot image has format version 9, this release knows versions up to 8; upgrade this node"
+        "snapshot image has format version 10, this release knows versions up to 9; upgrade this node"
     );
     assert!(matches!(Image::decode(b"not an image"), Err(ImageError::Malformed(_))));
 }
