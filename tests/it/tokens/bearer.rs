@@ -67,7 +67,7 @@ async fn forged_foreign_and_expired_tokens_are_refused() {
     let x = URL_SAFE_NO_PAD.decode(text_of(&public, "x")).unwrap();
     let mut hs = Header::new(Algorithm::HS256);
     (hs.kid, hs.typ) = (Some(key.kid.to_string()), Some("at+jwt".to_owned()));
-    let hs256 = jsonwebtoken::encode(&hs, &good, &EncodingKey::from_secret(&x)).unwrap();
+    let hs256 = jsonwebtoken::encode(&hs, &good, &EncodingKey::from_secret(&x).unwrap()).unwrap();
 
     let none = json!({"typ": "at+jwt", "alg": "none", "kid": key.kid});
     let embedded = json!({"typ": "at+jwt", "alg": "EdDSA", "kid": key.kid, "jwk": public});

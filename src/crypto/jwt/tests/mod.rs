@@ -179,7 +179,8 @@ fn hs256_with_the_public_key_as_secret_is_refused() {
             let mut header = Header::new(jsonwebtoken::Algorithm::HS256);
             header.typ = Some("at+jwt".into());
             header.kid = Some(issuer.key.kid.to_string());
-            let token = jsonwebtoken::encode(&header, &claims(), &EncodingKey::from_secret(&secret)).unwrap();
+            let token = jsonwebtoken::encode(&header, &claims(), &EncodingKey::from_secret(&secret).unwrap())
+                .unwrap();
             assert_eq!(issuer.verify(&token).unwrap_err(), TokenError::WrongAlgorithm);
             // The same signature under a header that names the key's own algorithm.
             let (_, rest) = token.split_once('.').unwrap();
