@@ -127,6 +127,17 @@ async fn values_out_of_bounds_are_refused_by_name() {
     world.end().await;
 }
 
+#[tokio::test]
+async fn a_custom_number_keeps_all_its_digits() {
+    let world = World::new().await;
+    let admin = world.admin().await;
+    let custom = json!({"a": 91.69333971906971, "b": 116.70469091341751, "c": 99.70836503629127});
+    let id = world.made(&admin, json!({"tenant_id": "acme", "email": "ann@example.com", "custom": custom})).await;
+    let shown = world.get(&of(&id, ""), &admin).await.text();
+    assert!(shown.contains(&custom.to_string()), "{shown}");
+    world.end().await;
+}
+
 /// The size limit covers the merged custom attributes: if two parallel edits exceed it together, the later one is refused.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn parallel_edits_do_not_exceed_the_bound_of_custom_attributes() {

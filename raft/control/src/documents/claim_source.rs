@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
+use super::claim_json::parse_claim_json;
 use super::declaration::schema::{SchemaSide, Schemas};
 use super::declaration::value::{MemberValue, replaced_as_a_whole};
 use crate::format::{ACCESS_FORMAT, APPLICATIONS_FORMAT, CLAIMS_FORMAT, PRODUCTS_FORMAT};
@@ -272,7 +273,7 @@ impl ClaimSource {
     pub fn fixed_value(&self, holds: impl Fn(&str) -> bool) -> Option<Value> {
         match self {
             Self::Text(text) => Some(json!(text)),
-            Self::Json(text) => serde_json::from_str(text).ok(),
+            Self::Json(text) => parse_claim_json(text),
             Self::ByRole(pairs) => {
                 pairs.iter().find(|(role, _)| role == ANY_ROLE || holds(role)).map(|(_, text)| json!(text))
             }
@@ -293,7 +294,7 @@ impl ClaimSource {
             return None;
         }
         if let Some(json) = text.strip_prefix(JSON) {
-            let is_value = serde_json::from_str::<Value>(json).is_ok_and(|value| !value.is_null());
+            let is_value = parse_claim_json(json).is_some_and(|value| !value.is_null());
             return is_value.then(|| Self::Json(json.to_owned()));
         }
         if let Some(pairs) = text.strip_prefix(BY_ROLE) {

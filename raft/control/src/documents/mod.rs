@@ -6,6 +6,7 @@ mod apis;
 mod attributes;
 mod audit_settings;
 mod budgets;
+mod claim_json;
 mod claim_source;
 pub mod client;
 pub mod declaration;

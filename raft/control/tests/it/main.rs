@@ -6,6 +6,7 @@ mod arbitrary;
 mod audit;
 mod golden;
 mod identifiers;
+mod numbers;
 mod properties;
 mod refusals;
 mod rendered;
