@@ -198,6 +198,8 @@ impl ApiClient {
 
 fn http_client(patience: RetryLimits) -> reqwest::ClientBuilder {
     reqwest::Client::builder()
+        // The tests' build has HTTP/2, and would otherwise offer it.
+        .http1_only()
         .redirect(reqwest::redirect::Policy::none())
         // A proxy of the environment would see the credentials of every http:// call.
         .no_proxy()

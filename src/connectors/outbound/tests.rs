@@ -7,9 +7,10 @@ use std::time::Duration;
 use hellojohn_config::value::net::Network;
 use rustls::ServerConfig;
 use rustls::pki_types::PrivatePkcs8KeyDer;
+use rustls::server::Acceptor;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::TcpListener;
-use tokio_rustls::TlsAcceptor;
+use tokio_rustls::{LazyConfigAcceptor, TlsAcceptor};
 use url::Host;
 
 use super::*;
@@ -168,6 +169,20 @@ async fn a_certificate_of_nobody_we_know_is_not_believed() {
     assert!(greeted.is_err());
     let error = answer.unwrap_err();
     assert!(matches!(&error, OutboundError::Unreachable(why) if why.contains("certificate")), "{error}");
+}
+
+/// The shipped build has no HTTP/2, so the tested one must not offer it.
+#[tokio::test]
+async fn a_call_offers_only_http_1() {
+    let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let url = format!("https://localhost:{}/", listener.local_addr().unwrap().port());
+    let server = async {
+        let (stream, _) = listener.accept().await.unwrap();
+        let handshake = LazyConfigAcceptor::new(Acceptor::default(), stream).await.unwrap();
+        handshake.client_hello().alpn().unwrap().map(<[u8]>::to_vec).collect::<Vec<_>>()
+    };
+    let (_, offered) = tokio::join!(own_machine().get(&url).unwrap().send(), server);
+    assert_eq!(offered, [b"http/1.1"]);
 }
 
 /// Redirects are not followed.

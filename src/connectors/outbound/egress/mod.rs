@@ -111,7 +111,8 @@ impl Egress {
     /// Begins a client for URLs that the operator chose. It follows no redirect, and ignores the proxies of the
     /// environment. Without `is_https` it needs no CA certificates.
     pub fn client_builder(&self, is_https: bool) -> ClientBuilder {
-        let mut builder = Client::builder().redirect(Policy::none()).no_proxy();
+        // The tests' build has HTTP/2, and would otherwise offer it.
+        let mut builder = Client::builder().http1_only().redirect(Policy::none()).no_proxy();
         if !is_https {
             builder = builder.tls_certs_only([]);
         }
