@@ -9,7 +9,7 @@
 //!    forms of tenants, clients and groups decide by the `FieldClass` of each changed field.
 //! 2. The page calls the admin API with the administrator's rights (`frame/api.rs`). It uses the operations and types of
 //!    `hellojohn-api`, and names the fields of tenants and clients with `field!`.
-//! 3. `forms/` makes a form from the declaration of its document. Labels and help are in `src/texts/fields/`.
+//! 3. `forms/` makes a form from the declaration of its document. Labels and help are in `texts/fields/`.
 //! 4. `frame/render.rs` renders a template. A missing value is an error.
 //!
 //! A page needs no code for what surrounds its writes. `forms/access_question.rs` asks before one that changes access,
@@ -29,6 +29,7 @@ mod mfa;
 mod organizations;
 mod sources;
 mod tenants;
+mod texts;
 mod users;
 
 use axum::Router;
@@ -43,6 +44,7 @@ use hellojohn_http::server::state::AppState;
 use hellojohn_http::{Auth, Credential, CredentialFlow, Plane, Surface, Verb};
 use hellojohn_service::{Code, Error};
 pub use tenants::setting_places::{SettingLink, list_settings};
+pub use texts::built_in_languages;
 
 use self::frame::api::ApiProblem;
 use self::frame::visit::{Audience, RecentLogin, Visit, VisitParts};

@@ -10,23 +10,36 @@ use super::{FILES, Texts, USERS_FILES, lines};
 const FIXED_IN_ENGLISH: [&str; 5] =
     ["minutes_one", "minutes_other", "hours_one", "hours_other", "days_other"];
 
-static BUILT_IN: LazyLock<LanguageSet> = LazyLock::new(|| {
-    let with_english = |file: &'static str| lines(FILES[0].1).chain(lines(file)).collect::<Texts>();
-    LanguageSet(FILES.iter().chain(USERS_FILES).map(|&(tag, file)| (tag, with_english(file))).collect())
-});
+/// In use until a set is installed.
+static WITHOUT_CONSOLE: LazyLock<LanguageSet> = LazyLock::new(|| LanguageSet::built_in(&[]));
 static INSTALLED: OnceLock<LanguageSet> = OnceLock::new();
 
 /// Tags with their texts. The built-in languages keep their positions, so a `Language` is valid in every set.
 #[derive(Debug, Clone)]
-pub struct LanguageSet(pub(crate) Vec<(&'static str, Texts)>);
+pub struct LanguageSet {
+    pub(crate) languages: Vec<(&'static str, Texts)>,
+    /// The English texts that come with this release, whatever the operator's files say.
+    built_in_english: Texts,
+}
 
 impl LanguageSet {
-    pub fn built_in() -> Self {
-        BUILT_IN.clone()
+    /// The languages of this crate. `console_files` has the tag and the content of each file of the console.
+    pub fn built_in(console_files: &[(&'static str, &'static str)]) -> Self {
+        let lines_of = |tag: &'static str| {
+            let files = FILES.iter().chain(USERS_FILES).chain(console_files);
+            files.filter(move |(own, _)| *own == tag).flat_map(|&(_, file)| lines(file))
+        };
+        let built_in_english: Texts = lines_of("en").collect();
+        let with_english = |&(tag, _): &(&'static str, &str)| {
+            let mut texts = built_in_english.clone();
+            texts.extend(lines_of(tag));
+            (tag, texts)
+        };
+        Self { languages: FILES.iter().chain(USERS_FILES).map(with_english).collect(), built_in_english }
     }
 
     pub(crate) fn in_use() -> &'static Self {
-        INSTALLED.get().unwrap_or_else(|| LazyLock::force(&BUILT_IN))
+        INSTALLED.get().unwrap_or_else(|| LazyLock::force(&WITHOUT_CONSOLE))
     }
 
     /// Makes these the languages of the process. Only the first call counts.
@@ -36,13 +49,14 @@ impl LanguageSet {
 
     /// The position of this tag, or else of the first with the same language.
     pub(crate) fn find(&self, tag: &str) -> Option<usize> {
-        let related = || self.0.iter().position(|(own, _)| primary(own).eq_ignore_ascii_case(primary(tag)));
+        let related =
+            || self.languages.iter().position(|(own, _)| primary(own).eq_ignore_ascii_case(primary(tag)));
         self.find_exactly(tag).or_else(related)
     }
 
     fn find_exactly(&self, tag: &str) -> Option<usize> {
         let plain = |byte: u8| if byte == b'_' { b'-' } else { byte.to_ascii_lowercase() };
-        self.0.iter().position(|(own, _)| own.bytes().map(plain).eq(tag.bytes().map(plain)))
+        self.languages.iter().position(|(own, _)| own.bytes().map(plain).eq(tag.bytes().map(plain)))
     }
 
     /// Adds a language or replaces texts of one, and returns warnings. `pt-BR` begins with the texts that `pt` has by then.
@@ -62,7 +76,7 @@ impl LanguageSet {
             properties::parse(file)?.into_iter().filter(|entry| !entry.text.is_empty())
         {
             // A release may drop a text, and that must not stop an upgrade.
-            let Some((&name, &english)) = BUILT_IN.0[0].1.get_key_value(name.as_str()) else {
+            let Some((&name, &english)) = self.built_in_english.get_key_value(name.as_str()) else {
                 warnings.push(format!("line {line}: no text is named `{name}`; correct or remove the line"));
                 continue;
             };
@@ -83,12 +97,12 @@ impl LanguageSet {
             }
         }
         if let Some(position) = known {
-            self.0[position].1.extend(own);
+            self.languages[position].1.extend(own);
         } else if own.contains_key("own_name") {
-            let mut texts = self.0[self.find_exactly(primary(tag)).unwrap_or(0)].1.clone();
+            let mut texts = self.languages[self.find_exactly(primary(tag)).unwrap_or(0)].1.clone();
             texts.extend(own);
             let tag: &str = tag.replace('_', "-").leak();
-            self.0.push((tag, texts));
+            self.languages.push((tag, texts));
         } else {
             return Err("a new language needs its name; add a line like `own_name = Italiano`".to_owned());
         }
@@ -98,7 +112,7 @@ impl LanguageSet {
 
 /// The English text that comes with this release, whatever the operator's files say.
 pub(crate) fn built_in_english(name: &str) -> Option<&'static str> {
-    BUILT_IN.0[0].1.get(name).copied()
+    LanguageSet::in_use().built_in_english.get(name).copied()
 }
 
 /// A tag without its script and region.
@@ -123,7 +137,7 @@ mod tests {
 
     #[test]
     fn a_missing_text_comes_from_the_language_without_region_or_from_english() {
-        let mut set = LanguageSet::built_in();
+        let mut set = LanguageSet::built_in(&[]);
         for (tag, file) in
             [("es", "help=Socorro"), ("es_AR", "own_name=Rioplatense"), ("it", "own_name=Italiano\nhelp=")]
         {
@@ -132,14 +146,22 @@ mod tests {
         for (asked, tag, help) in
             [("es-ar", "es-AR", "Socorro"), ("es-MX", "es", "Socorro"), ("it_CH", "it", "Help")]
         {
-            let (found, texts) = &set.0[set.find(asked).unwrap()];
+            let (found, texts) = &set.languages[set.find(asked).unwrap()];
             assert_eq!((*found, texts["help"]), (tag, help));
         }
     }
 
     #[test]
     fn a_copy_of_a_built_in_file_is_accepted() {
-        assert_eq!(LanguageSet::built_in().add("en", include_str!("en.properties")), Ok(Vec::new()));
+        assert_eq!(LanguageSet::built_in(&[]).add("en", include_str!("en.properties")), Ok(Vec::new()));
+    }
+
+    #[test]
+    fn a_file_can_replace_a_text_of_the_console() {
+        let mut set = LanguageSet::built_in(&[("en", "console_menu = Menu")]);
+        assert_eq!(set.add("es", "console_menu=Menú"), Ok(Vec::new()));
+        let menu_in = |tag| set.languages[set.find(tag).unwrap()].1["console_menu"];
+        assert_eq!(["en", "es", "de"].map(menu_in), ["Menu", "Menú", "Menu"]);
     }
 
     #[test]
@@ -152,7 +174,7 @@ mod tests {
             ("es", "to_client=Ir a {cliente}", "line 1: `to_client` has an unknown"),
             ("en", "hours_one=an hour", "line 1: `hours_one` cannot be changed"),
         ] {
-            let error = LanguageSet::built_in().add(tag, file).unwrap_err();
+            let error = LanguageSet::built_in(&[]).add(tag, file).unwrap_err();
             assert!(error.contains(cause), "{error}");
         }
     }

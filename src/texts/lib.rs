@@ -1,4 +1,6 @@
 //! What users read on pages and in mails. A language is one file here, or one that the operator adds.
+//!
+//! The console's crate has its own texts, and passes them to [`LanguageSet::built_in`].
 
 mod formats;
 mod languages;
@@ -13,18 +15,9 @@ pub use tenant_texts::{
     PAGE_TEXTS, TenantTexts, check_tenant_text, find_tenant_text, tenant_placeholders, tenant_text,
 };
 
-macro_rules! files {
-    ($($tag:literal),+) => {
-        &[$(($tag, concat!(
-            include_str!(concat!($tag, ".properties")),
-            include_str!(concat!("console/", $tag, ".properties")),
-            include_str!(concat!("fields/", $tag, ".properties")),
-        ))),+]
-    };
-}
-
 /// Tag and content of each language that the console has too. English comes first.
-const FILES: &[(&str, &str)] = files!["en", "es"];
+const FILES: &[(&str, &str)] =
+    &[("en", include_str!("en.properties")), ("es", include_str!("es.properties"))];
 
 /// The languages of users' pages, mails and SMS only.
 const USERS_FILES: &[(&str, &str)] = &[
@@ -46,7 +39,7 @@ impl Language {
 
     /// Every language.
     pub fn all() -> impl Iterator<Item = Self> {
-        (0..LanguageSet::in_use().0.len()).map(Self)
+        (0..LanguageSet::in_use().languages.len()).map(Self)
     }
 
     /// The languages of the console.
@@ -66,12 +59,12 @@ impl Language {
 
     /// Its tag (RFC 5646).
     pub fn tag(self) -> &'static str {
-        LanguageSet::in_use().0[self.0].0
+        LanguageSet::in_use().languages[self.0].0
     }
 
     /// All its texts.
     pub fn texts(self) -> &'static Texts {
-        &LanguageSet::in_use().0[self.0].1
+        &LanguageSet::in_use().languages[self.0].1
     }
 }
 

@@ -8,9 +8,18 @@ use super::*;
 /// Most characters by the end of a name: a heading or a button has two lines on a phone, and inboxes cut subjects.
 const LONGEST: [(&str, usize); 4] = [("_title", 48), ("_button", 32), ("_subject", 56), ("", 260)];
 
+/// The console's files follow the same rules. Only this test includes them, so the crate is not rebuilt for them.
+const CONSOLE_FILES: &[(&str, &str)] = &[
+    ("en", include_str!("../console/texts/en.properties")),
+    ("en", include_str!("../console/texts/fields/en.properties")),
+    ("es", include_str!("../console/texts/es.properties")),
+    ("es", include_str!("../console/texts/fields/es.properties")),
+];
+
 /// What is wrong with a file, compared with the English one.
 fn faults(file: &str) -> Vec<String> {
-    let english = Language::ENGLISH.texts();
+    let set = LanguageSet::built_in(CONSOLE_FILES);
+    let english = &set.languages[0].1;
     let is_text = |line: &&str| !line.is_empty() && !line.starts_with('#');
     let mut faults: Vec<_> = file
         .lines()
@@ -37,13 +46,15 @@ fn faults(file: &str) -> Vec<String> {
 
 #[test]
 fn every_language_has_every_text_and_none_is_too_long() {
-    for (tag, file) in FILES {
-        assert_eq!(faults(file), [""; 0], "{tag}");
+    for (tag, _) in FILES {
+        let files = FILES.iter().chain(CONSOLE_FILES).filter(|(own, _)| own == tag);
+        assert_eq!(faults(&files.map(|(_, file)| *file).collect::<String>()), [""; 0], "{tag}");
     }
-    for language in Language::of_console().skip(1) {
-        let same = language.texts().iter().filter(|(name, own)| text(Language::ENGLISH, name) == **own);
+    let languages = LanguageSet::built_in(CONSOLE_FILES).languages;
+    for (tag, texts) in &languages[1..FILES.len()] {
+        let same = texts.iter().filter(|(name, own)| languages[0].1[*name] == **own);
         let same = same.filter(|(_, own)| !["No", "Roles", "Webhooks"].contains(own));
-        assert_eq!(same.collect::<Vec<_>>(), [], "not translated into {}", language.tag());
+        assert_eq!(same.collect::<Vec<_>>(), [], "not translated into {tag}");
     }
 }
 

@@ -288,6 +288,7 @@ mod tests {
 
     #[test]
     fn each_field_of_a_client_has_one_place() {
+        crate::built_in_languages().install();
         let mut placed: Vec<&str> = PLACES.iter().flat_map(|place| place.2).map(|field| field.0).collect();
         let mut declared: Vec<&str> = CLIENT.iter().map(|field| field.path.as_str()).collect();
         declared.retain(|path| !is_of_login_rule(path));

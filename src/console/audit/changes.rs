@@ -282,6 +282,7 @@ mod tests {
 
     #[test]
     fn every_declared_field_has_a_label_among_the_changes() {
+        crate::built_in_languages().install();
         let (mut tenant, mut client) = (paths_of(&TENANT), paths_of(&CLIENT));
         tenant.extend(ELSEWHERE.iter().copied().filter(|path| path.starts_with("settings.")));
         client.extend(ELSEWHERE.iter().copied().filter(|path| !path.starts_with("settings.")));
@@ -297,6 +298,7 @@ mod tests {
 
     #[test]
     fn the_key_of_a_map_is_not_taken_for_a_field() {
+        crate::built_in_languages().install();
         let labels = ChangeLabels { language: Language::ENGLISH, action: "tenant.put" };
         let label = labels.find("settings.socialProviders.corp.attributes.organization").unwrap();
         assert!(label.starts_with("Providers › corp › ") && label.ends_with(" › organization"), "{label}");

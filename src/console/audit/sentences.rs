@@ -120,6 +120,7 @@ mod tests {
 
     #[test]
     fn every_action_and_every_change_has_a_sentence() {
+        crate::built_in_languages().install();
         let source = include_str!("../../../raft/control/src/command.rs");
         let names = source.split_once("pub fn action(").unwrap().1.split_once("pub fn").unwrap().0;
         let commands: Vec<_> =
@@ -132,6 +133,7 @@ mod tests {
 
     #[test]
     fn every_reason_to_refuse_access_has_words() {
+        crate::built_in_languages().install();
         for refusal in AccessRefusal::ALL {
             for reason in [refusal.audit_reason(), Error::from(refusal).code().as_str()] {
                 assert_ne!(text(Language::ENGLISH, &format!("console_reason_{reason}")), "", "{reason}");
@@ -141,6 +143,7 @@ mod tests {
 
     #[test]
     fn a_demanded_password_has_words() {
+        crate::built_in_languages().install();
         assert_eq!(reason_text(Language::ENGLISH, "password_change_required"), "Must choose a new password");
     }
 }

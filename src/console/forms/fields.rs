@@ -1,6 +1,6 @@
 //! The fields of each document and their controls, derived from the document's declaration.
 //!
-//! A field's texts are in `src/texts/fields`, under the name of its document and its path.
+//! A field's texts are in `src/console/texts/fields`, under the name of its document and its path.
 
 use std::sync::LazyLock;
 
@@ -262,6 +262,7 @@ mod tests {
 
     #[test]
     fn every_field_has_a_label_and_help_in_plain_english_and_spanish() {
+        crate::built_in_languages().install();
         let documents = [
             &TENANT,
             &TENANT_API,
@@ -285,7 +286,7 @@ mod tests {
                 |text: &&str| text.starts_with(char::is_lowercase) || text.split(' ').any(is_raw_name);
             let is_english = |word: &str| ["the", "of", "and", "is", "with", "that", "for"].contains(&word);
             let fault = match both {
-                ["", _] | [_, ""] => "is missing in src/texts/fields",
+                ["", _] | [_, ""] => "is missing in src/console/texts/fields",
                 _ if !name.ends_with(".help") && both.iter().any(is_raw) => "is a raw name",
                 _ if both.iter().any(|text| text.contains(['`', '"'])) => "has code or JSON",
                 [english, spanish] if english == spanish || spanish.split(' ').any(is_english) => {
@@ -300,6 +301,7 @@ mod tests {
 
     #[test]
     fn the_declaration_gives_the_control() {
+        crate::built_in_languages().install();
         for (fields, path, expected) in [
             (&TENANT, "settings.events.retentionDays", "Number { least: 1, most: 30, unit: Some(86400) }"),
             (&TENANT, "settings.smtp.oauth.refreshToken", "Secret"),

@@ -76,6 +76,7 @@ mod tests {
 
     #[test]
     fn every_picked_field_exists() {
+        crate::built_in_languages().install();
         for id in PICKED.iter().flat_map(|(_, ids)| *ids) {
             assert_ne!(text(Language::ENGLISH, &format!("console_field.{id}")), "", "{id}");
         }

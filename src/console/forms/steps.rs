@@ -290,6 +290,7 @@ mod tests {
 
     #[test]
     fn every_step_has_its_texts() {
+        crate::built_in_languages().install();
         for step in &STEPS {
             // A download leads to no further page.
             for kind in ["do", "why"].into_iter().chain((step.name != "save_snapshot").then_some("done")) {

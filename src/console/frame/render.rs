@@ -334,6 +334,7 @@ mod tests {
 
     #[test]
     fn every_template_is_there_and_names_texts_that_exist() {
+        crate::built_in_languages().install();
         for (name, source) in TEMPLATES {
             assert!(ENVIRONMENT.get_template(name).is_ok(), "{name}");
             for part in source.split([' ', '(', '[']).filter_map(|word| word.strip_prefix("t.")) {

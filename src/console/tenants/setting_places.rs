@@ -274,6 +274,7 @@ mod tests {
 
     #[test]
     fn each_field_of_a_tenant_is_on_one_tab_of_one_page() {
+        crate::built_in_languages().install();
         for field in TENANT.iter() {
             let places: BTreeSet<_> = find_places(field).map(|(place, _)| (place.page, place.tab)).collect();
             assert_eq!(places.len(), 1, "{}: {places:?}", field.path);

@@ -196,6 +196,7 @@ mod tests {
 
     #[test]
     fn every_field_has_its_place_in_the_form() {
+        crate::built_in_languages().install();
         for field in WEBHOOK.as_slice() {
             let path = field.path.as_str();
             assert!(MAIN_FIELDS.contains(&path) || SIGNATURE_FIELDS.contains(&path), "{path}");
@@ -204,6 +205,7 @@ mod tests {
 
     #[test]
     fn every_type_of_event_has_a_label() {
+        crate::built_in_languages().install();
         let choices = EventType::ALL.iter().map(|of| choice(Language::ENGLISH, "EventType", of.as_str()));
         let missing: Vec<_> = choices.filter(|(_, label)| label.is_empty()).collect();
         assert!(missing.is_empty(), "{missing:?}");

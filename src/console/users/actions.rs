@@ -183,6 +183,7 @@ mod tests {
 
     #[test]
     fn every_reason_to_skip_has_a_text() {
+        crate::built_in_languages().install();
         for reason in [
             Reason::OwnAccount,
             Reason::Forbidden,

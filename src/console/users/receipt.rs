@@ -79,6 +79,7 @@ mod tests {
 
     #[test]
     fn every_state_of_a_receipt_has_words() {
+        crate::built_in_languages().install();
         for state in ReceiptState::ALL {
             assert_ne!(
                 text(Language::ENGLISH, &format!("console_receipt_{}", state.as_str())),

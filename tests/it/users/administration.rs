@@ -132,7 +132,8 @@ async fn a_custom_number_keeps_all_its_digits() {
     let world = World::new().await;
     let admin = world.admin().await;
     let custom = json!({"a": 91.69333971906971, "b": 116.70469091341751, "c": 99.70836503629127});
-    let id = world.made(&admin, json!({"tenant_id": "acme", "email": "ann@example.com", "custom": custom})).await;
+    let id =
+        world.made(&admin, json!({"tenant_id": "acme", "email": "ann@example.com", "custom": custom})).await;
     let shown = world.get(&of(&id, ""), &admin).await.text();
     assert!(shown.contains(&custom.to_string()), "{shown}");
     world.end().await;

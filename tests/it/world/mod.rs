@@ -294,6 +294,7 @@ fn build_services(
     choice: &Choice,
 ) -> Services {
     let config = config(choice);
+    hellojohn_console::built_in_languages().install();
     let templates = Templates::load(config.email.templates_dir.as_deref()).unwrap();
     let services = Services::new(ServiceInputs {
         config: Arc::new(config),

@@ -63,7 +63,9 @@ fn was_finite(number: &str) -> bool {
     let whole_digits = digits.bytes().take_while(u8::is_ascii_digit).map(|_| 1_i64).sum::<i64>();
     let (mut significand, mut exponent) = (0_u64, i64::from(exponent) + whole_digits);
     for digit in digits.chars().filter_map(|c| c.to_digit(10)) {
-        let Some(longer) = significand.checked_mul(10).and_then(|ten| ten.checked_add(digit.into())) else { break };
+        let Some(longer) = significand.checked_mul(10).and_then(|ten| ten.checked_add(digit.into())) else {
+            break;
+        };
         (significand, exponent) = (longer, exponent - 1);
     }
     format!("1e{exponent}").parse::<f64>().is_ok_and(|power| (significand as f64 * power).is_finite())
