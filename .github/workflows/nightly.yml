@@ -27,8 +27,10 @@ jobs:
           persist-credentials: false
       - uses: ./.github/actions/prepare
       - run: scripts/test --all
-        # The same setting as in .ci/run, which explains it.
+        # The same settings as in .ci/run, which explains them.
         env:
+          CARGO_INCREMENTAL: "0"
+          CARGO_PROFILE_DEV_CODEGEN_UNITS: "16"
           AWS_LC_SYS_NO_JITTER_ENTROPY: "1"
       - if: failure()
         uses: actions/upload-artifact@v7

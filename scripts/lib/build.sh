@@ -12,12 +12,6 @@ cargo_target_dir() {
   echo "${found:-${CARGO_TARGET_DIR:-$HJ_ROOT/target}}"
 }
 
-# Incremental compilation slows the first build, and pays only after edits. So it stays off until cargo itself, or
-# `scripts/test NAME`, has used it in this checkout.
-choose_incremental() {
-  compgen -G "$(cargo_target_dir)/debug/incremental/hellojohn*" >/dev/null || export CARGO_INCREMENTAL=${CARGO_INCREMENTAL:-0}
-}
-
 # profile_program PROFILE: where cargo puts hellojohn.
 profile_program() {
   local directory=$1
@@ -68,7 +62,6 @@ build() {
   if [[ $profile == dev ]]; then
     # As the tests are built, so that they compile none of it again.
     args+=("${SAME_FEATURES[@]}")
-    choose_incremental
   else
     args+=(--profile "$profile")
   fi
