@@ -61,6 +61,8 @@ wait_for() {
 . "$HJ_ROOT/scripts/lib/tools.sh"
 # shellcheck source=scripts/lib/build.sh
 . "$HJ_ROOT/scripts/lib/build.sh"
+# shellcheck source=scripts/lib/dependency_cache.sh
+. "$HJ_ROOT/scripts/lib/dependency_cache.sh"
 # shellcheck source=scripts/lib/postgres.sh
 . "$HJ_ROOT/scripts/lib/postgres.sh"
 # shellcheck source=scripts/lib/cluster.sh

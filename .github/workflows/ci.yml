@@ -28,11 +28,7 @@ jobs:
       - uses: ./.github/actions/prepare
       - uses: actions/cache@v5
         with:
-          path: |
-            ~/.cache/hellojohn
-            target/debug/.fingerprint
-            target/debug/build
-            target/debug/deps
+          path: ~/.cache/hellojohn
           key: bookworm-${{ hashFiles('rust-toolchain.toml', 'Cargo.toml', 'Cargo.lock', '.ci/run', 'scripts/lib/*.sh') }}
       - run: .ci/run
       - if: failure()

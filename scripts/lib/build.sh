@@ -12,12 +12,15 @@ cargo_target_dir() {
   echo "${found:-${CARGO_TARGET_DIR:-$HJ_ROOT/target}}"
 }
 
-# profile_program PROFILE: where cargo puts hellojohn.
-profile_program() {
+# profile_directory PROFILE: where cargo builds with it.
+profile_directory() {
   local directory=$1
   if [[ $directory == dev ]]; then directory=debug; fi
-  echo "$(cargo_target_dir)/$directory/hellojohn"
+  echo "$(cargo_target_dir)/$directory"
 }
+
+# profile_program PROFILE: where cargo puts hellojohn.
+profile_program() { echo "$(profile_directory "$1")/hellojohn"; }
 
 # A checksum of every file of the checkout that git does not ignore, of the commit, and of the variables that ask for other code.
 # False outside a clone: then only cargo knows what changed.
@@ -40,9 +43,8 @@ sources_checksum() (
 recorded_build() {
   local program sources
   program=$(profile_program "$1")
-  shift
   sources=$(sources_checksum) || sources=''
-  (cd "$HJ_ROOT" && "$@") || return
+  (cd "$HJ_ROOT" && with_cached_dependencies "$@") || return
   [[ -x $program ]] || die "cargo built no $program"
   # A file that was edited meanwhile may or may not be in the program.
   if [[ -n $sources && $sources == "$(sources_checksum)" ]]; then
@@ -70,7 +72,7 @@ build() {
   recorded_build "$profile" cargo build "${args[@]}" -p hellojohn --bin hellojohn || exit
   if [[ ${2:-} == load ]]; then
     # In a turn of its own: built together, hellojohn would get features of libraries that only the other asks for.
-    (cd "$HJ_ROOT" && cargo build "${args[@]}" -p hellojohn-load)
+    (cd "$HJ_ROOT" && with_cached_dependencies "$profile" cargo build "${args[@]}" -p hellojohn-load)
   fi
   note "built in $((SECONDS - began)) s"
   HJ_BIN=$(profile_program "$profile")
@@ -114,7 +116,7 @@ find_or_build_with_load() {
 # build_drill: builds the drill program and sets HJ_DRILL.
 build_drill() {
   say "building the drills"
-  (cd "$HJ_ROOT" && cargo build --locked -p hellojohn-drill)
+  (cd "$HJ_ROOT" && with_cached_dependencies dev cargo build --locked -p hellojohn-drill)
   # shellcheck disable=SC2034 # for the scripts that source this file
   HJ_DRILL=$(cargo_target_dir)/debug/hellojohn-drill
 }

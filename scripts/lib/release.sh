@@ -9,7 +9,7 @@ FIRST_RELEASE=e250931
 
 # released_build COMMIT PROFILE: prints the program of that release. Builds it unless it was built before; false when this clone lacks the commit.
 released_build() {
-  local commit place program directory=$2
+  local commit place program
   commit=$(git -C "$HJ_ROOT" rev-parse --verify --quiet "$1^{commit}") || return 1
   place=$HJ_ROOT/.local/releases/$commit
   program=$place/hellojohn-$2
@@ -17,10 +17,11 @@ released_build() {
     say "building the release $1 ($2 profile; this takes minutes)"
     git -C "$HJ_ROOT" worktree prune
     if [[ ! -e $place/source ]]; then git -C "$HJ_ROOT" worktree add --quiet --detach "$place/source" "$commit"; fi
-    (cd "$place/source" && CARGO_TARGET_DIR=$place/target cargo build --locked --profile "$2" --bin hellojohn) >&2 ||
-      die "the release $1 was not built; the reason is above"
-    if [[ $directory == dev ]]; then directory=debug; fi
-    mv "$place/target/$directory/hellojohn" "$program"
+    (
+      export CARGO_TARGET_DIR=$place/target CARGO_INCREMENTAL=0
+      cd "$place/source" && with_cached_dependencies "$2" cargo build --locked --profile "$2" --bin hellojohn &&
+        mv "$(profile_program "$2")" "$program"
+    ) >&2 || die "the release $1 was not built; the reason is above"
     git -C "$HJ_ROOT" worktree remove --force "$place/source"
     rm -rf "$place/target"
   fi
