@@ -9,44 +9,38 @@
 
 mod batched_code;
 mod claims_parameter;
+mod code;
+mod consent_step;
 mod current_login;
 pub(super) mod id_token_hint;
 mod organization_wish;
 pub(super) mod outcome;
 pub(super) mod pushed_request;
+mod refused_user;
 pub(super) mod request;
 
 use hellojohn_control::documents::{Client, ResponseMode};
 use hellojohn_control::{ClientId, Slug, Timestamp};
 use hellojohn_crypto::cookie_tokens::CookieTokens;
 use hellojohn_crypto::jwt::ResponseParameters;
-use hellojohn_crypto::opaque_token::{OpaqueToken, TokenKind};
 use hellojohn_crypto::secret::SecretString;
-use hellojohn_domain::accounts::user::User;
 use hellojohn_domain::login::first_factor::FirstFactor;
 use hellojohn_domain::login::return_to::{CHOICE_PARAM, MAX_RETURN_TO, ReturnTo};
-use hellojohn_domain::oauth::authorization_code::{AuthorizationCode, CODE_TTL};
-use hellojohn_domain::oauth::consent::ACCOUNT_SCOPE;
 use hellojohn_domain::organizations::OrganizationId;
-use hellojohn_domain::sessions::refresh_token::TokenHash;
-use hellojohn_store::pg::oauth::consents::ConsentReach;
 use url::form_urlencoded;
 
+use self::code::CodeRequest;
 use self::current_login::CurrentLogin;
-use self::organization_wish::OrganizationWish;
-use self::outcome::ConsentPrompt;
 use self::pushed_request::PushedRequest;
 use self::request::{
     AuthorizationRequest, TwoFactors, another_user_expected, invalid_parameter, missing_parameter,
 };
 use super::agents::explain_refused_redirect;
-use super::grants::device::{allow_device, deny_device, device_user_code};
+use super::grants::device::device_user_code;
 use super::{AuthorizationResponse, AuthorizeOutcome, LoginPrompt, OAuthService, Params, TenantHint};
-use crate::access::resources::describe_apis;
-use crate::access::{AccessPoint, AccessRefusal, AccessRequest, AccountFacts, FactSource, check_client};
-use crate::audit::{AccountAction, AccountEvent, AuditOutcome, Requester};
-use crate::organizations::prompt::OrganizationPrompt;
-use crate::request::login_target::{TenantClient, check_redirect_uri, client_ref};
+use crate::access::{AccessRefusal, check_client};
+use crate::audit::{AccountAction, AccountEvent, Requester};
+use crate::request::login_target::{TenantClient, check_redirect_uri};
 use crate::{AdminRights, Code, Error, Result};
 
 /// The parameter with the time at which the request began, signed.
@@ -303,7 +297,15 @@ impl OAuthService {
                 .login_prompt(asked, proven, &request, begun.unwrap_or(now))
                 .map(AuthorizeOutcome::LogIn);
         };
-        self.issue_code(asked, proven, &request, &login, begun, now).await
+        self.issue_code(&CodeRequest {
+            input: asked,
+            checked: proven,
+            request: &request,
+            login: &login,
+            begun,
+            now,
+        })
+        .await
     }
 
     /// When this request began, if it comes back from one of our pages.
@@ -382,292 +384,6 @@ impl OAuthService {
         );
         path.parse().map_err(|_| {
             invalid_parameter("the request is too long to come back to after a login: 8192 bytes at most; shorten state in the application")
-        })
-    }
-
-    /// Issues a code if the user has consented to the scopes; otherwise asks them.
-    async fn issue_code(
-        &self,
-        asked: &AuthorizeInput<'_>,
-        proven: &CheckedClient,
-        request: &AuthorizationRequest,
-        login: &CurrentLogin,
-        begun: Option<Timestamp>,
-        now: Timestamp,
-    ) -> Result<AuthorizeOutcome> {
-        let TenantClient { entry, client, .. } = &proven.tenant_client;
-        let event = AccountEvent {
-            requester: asked.requester,
-            action: AccountAction::Authorize,
-            outcome: AuditOutcome::Ok,
-            tenant: &entry.tenant.slug,
-            actor: Some(login.user),
-            target: Some(login.user.0),
-            client_id: Some(client.client_id.as_str()),
-        };
-        let code = OpaqueToken::generate_of(TokenKind::Code, self.0.rng.as_ref(), &entry.tenant.slug);
-        let mut row = AuthorizationCode {
-            user_id: login.user,
-            authorizer: login.authorizer,
-            client: client_ref(client),
-            redirect_uri: proven.redirect_uri.clone(),
-            redirect_uri_sent: proven.redirect_uri_sent,
-            scope: request.scope.clone(),
-            resources: request.resources.clone(),
-            nonce: request.nonce.clone(),
-            challenge: request.challenge,
-            dpop_jkt: request.dpop_jkt.clone(),
-            ip: Some(asked.requester.ip),
-            organization: None,
-            created_at: now,
-            expires_at: now.plus(CODE_TTL),
-        };
-        let hash = TokenHash(code.hash());
-        let granted = || AuthorizeOutcome::Granted(proven.respond(vec![("code", code.expose().to_owned())]));
-        let wish = OrganizationWish::new(asked.params, request, &proven.tenant_client, login);
-        let grant = wish.apply_to(login.grant.clone());
-        let access = AccessRequest {
-            point: AccessPoint::Authorize,
-            entry,
-            client: Some(client),
-            user: &login.account,
-            grant: grant.granting(&request.scope, &request.resources).delegated(),
-            ip: Some(asked.requester.ip),
-        };
-        let involves_user = asked.consent_answer.is_some()
-            || request.prompt.consent
-            || wish.awaits_choice
-            || client.is_agent()
-            || login.lacks_mfa
-            || device_user_code(asked.params).is_some();
-        if !involves_user
-            && proven.pushed.is_none()
-            && Box::pin(self.store_consented_code(&access, login.roles.as_ref(), &hash, &mut row, &event))
-                .await?
-        {
-            self.remember_organization(&proven.tenant_client, &wish, row.organization).await?;
-            return Ok(granted());
-        }
-        let mut work = self.0.stores.begin(&entry.tenant).await?;
-        work.read_roles_with_lock(client.access.is_some());
-        let user = work.users().find_for_update(login.user).await?;
-        let user = user.ok_or(Code::LoginRequired)?;
-        if asked.consent_answer == Some(ConsentButton::Deny) {
-            if let Some(user_code) = device_user_code(asked.params) {
-                Box::pin(deny_device(&mut work, user_code)).await?;
-            }
-            let event = AccountEvent { outcome: AuditOutcome::Refused("denied"), ..event };
-            self.0.stores.commit_with_audit(work, &[event]).await?;
-            return Err(Code::AccessDenied.into());
-        }
-        let access = AccessRequest { user: &user, ..access };
-        let facts = AccountFacts::read_for(&mut work, &access).await?;
-        if wish.awaits_choice {
-            let ask = OrganizationPrompt::new(&access, &client.client_id, &facts);
-            let prompt = self.login_prompt(asked, proven, request, begun.unwrap_or(now))?;
-            if !ask.choices.is_empty() {
-                work.rollback();
-                return Ok(AuthorizeOutcome::ChooseOrganization(prompt, Box::new(ask)));
-            }
-            // Without an organization, only the account is left to select.
-            if !login.began_after(begun) {
-                work.rollback();
-                return Ok(AuthorizeOutcome::LogIn(prompt));
-            }
-        }
-        let mut verdict = self.0.access.check(FactSource::Known(&facts), access.clone()).await?;
-        // No page cures this refusal, so an earlier choice would keep the user out of their other organizations.
-        if matches!(verdict, Err(AccessRefusal::OutsideNetworks)) {
-            let unchosen = AccessRequest { grant: access.grant.clone().preferring(None), ..access.clone() };
-            verdict = self.0.access.check_without_log(unchosen, &facts);
-        }
-        row.organization = verdict.as_ref().ok().and_then(|allowed| allowed.grant.organization());
-        // A login that lacks MFA was not compared with the request's `acr`, and the user may have lost the role since.
-        if let Some(refusal) = verdict.err().or(login.lacks_mfa.then_some(AccessRefusal::MfaRequired)) {
-            work.rollback();
-            let is_sign_up = refusal == AccessRefusal::NotMember
-                && !request.prompt.none
-                && access.awaits_first_organization(&facts);
-            if !is_sign_up
-                && !matches!(
-                    refusal,
-                    AccessRefusal::OrganizationAccount
-                        | AccessRefusal::NotAllowed
-                        | AccessRefusal::OrganizationNotChosen
-                )
-            {
-                self.0.stores.record_access_refusal(&event, refusal).await;
-            }
-            match refusal {
-                AccessRefusal::RegistrationUnconfirmed | AccessRefusal::EmailUnverified
-                    if !request.prompt.none => {}
-                AccessRefusal::OrganizationAccount | AccessRefusal::NotAllowed => {
-                    let error = self.0.stores.refuse_at_client(&event, client, refusal).await;
-                    if request.prompt.none {
-                        return Err(error);
-                    }
-                    let prompt = self.login_prompt(asked, proven, request, begun.unwrap_or(now))?;
-                    return Ok(AuthorizeOutcome::NotAllowed(prompt, error));
-                }
-                AccessRefusal::NotMember
-                | AccessRefusal::OrganizationNotChosen
-                | AccessRefusal::OrganizationLoginOnly
-                    if !request.prompt.none =>
-                {
-                    let prompt = self.login_prompt(asked, proven, request, begun.unwrap_or(now))?;
-                    let ask = OrganizationPrompt::new(&access, &client.client_id, &facts);
-                    let is_new = login.began_after(begun);
-                    return Ok(self.ask_about_organization(
-                        &proven.tenant_client,
-                        refusal,
-                        prompt,
-                        ask,
-                        is_new,
-                    ));
-                }
-                // No application can show this error to the user of a device.
-                AccessRefusal::ApiNotAllowed if device_user_code(asked.params).is_some() => {
-                    let prompt = self.login_prompt(asked, proven, request, begun.unwrap_or(now))?;
-                    return Ok(AuthorizeOutcome::NotAllowed(prompt, refusal.into()));
-                }
-                // After a login for this request, another one would be no newer.
-                AccessRefusal::LoginTooOld if !request.prompt.none && !login.began_after(begun) => {
-                    return self.login_prompt(asked, proven, request, now).map(AuthorizeOutcome::LogIn);
-                }
-                AccessRefusal::PasskeyRequired | AccessRefusal::MfaRequired if request.prompt.none => {
-                    let detail = "the user needs a second factor: ask again without prompt=none";
-                    return Err(Error::new(Code::LoginRequired).detail(detail));
-                }
-                AccessRefusal::PasskeyRequired | AccessRefusal::MfaRequired => {
-                    let prompt = self.login_prompt(asked, proven, request, begun.unwrap_or(now))?;
-                    return Ok(AuthorizeOutcome::NeedsMfa(prompt));
-                }
-                AccessRefusal::Expired | AccessRefusal::UserDisabled | AccessRefusal::UserLocked => {
-                    return Err(Code::LoginRequired.into());
-                }
-                _ => return Err(refusal.into()),
-            }
-            let login_service = &self.0.login_service;
-            login_service
-                .send_first_verification(asked.requester, &entry.tenant, &client.client_id, &user)
-                .await?;
-            return self
-                .login_prompt(asked, proven, request, begun.unwrap_or(now))
-                .map(AuthorizeOutcome::ConfirmAddress);
-        }
-        let known = work.consents().find_in(user.id, client.id, row.organization, now).await?;
-        let held = known.as_ref().filter(|known| known.revoked_at.is_none());
-        let covered = request.scope.iter().all(|scope| held.is_some_and(|held| held.scopes.contains(scope)));
-        let policy = self.0.login_service.consent_policy();
-        let given = request.scope.iter().all(|scope| policy.allows(client, known.as_ref(), scope));
-        let must_ask = match asked.consent_answer {
-            // The user's memberships may have changed while the page was open.
-            Some(answer) => answer != ConsentButton::Allow(row.organization),
-            // A consent is for all APIs and redirect URIs of its client, and any local program can pose as an agent.
-            None => request.prompt.consent || !given || client.is_agent(),
-        };
-        if must_ask {
-            if request.prompt.none {
-                return Err(Error::new(Code::ConsentRequired).detail(
-                    "the user must consent: the application asks again without prompt=none, if it wants that",
-                ));
-            }
-            work.rollback();
-            let mut memberships = facts.memberships.into_iter().map(|membership| membership.organization);
-            let organization = memberships.find(|own| Some(own.id) == row.organization).map(|own| own.name);
-            let prompt = self.consent_prompt(asked, proven, request, &user, begun.unwrap_or(now))?;
-            let manages_all_organizations = entry.tenant.settings.organizations.is_some()
-                && request.scope.iter().any(|scope| scope.as_str() == ACCOUNT_SCOPE)
-                && (client.first_party || row.organization.is_none());
-            return Ok(AuthorizeOutcome::Consent(Box::new(ConsentPrompt {
-                organization,
-                organization_id: row.organization,
-                manages_all_organizations,
-                ..prompt
-            })));
-        }
-        if !covered && !request.scope.is_empty() {
-            let document = (client.id, &client.client_id);
-            work.consents()
-                .upsert(user.id, document, &request.scope, now)
-                .await?
-                .ok_or(Code::LoginRequired)?;
-        }
-        // Also if it is covered, so that a consent of version 0.3 outlasts the session that has covered it.
-        if row.organization.is_some() || !covered {
-            let reach = ConsentReach::Logins(row.organization);
-            work.consents().extend_to(user.id, client.id, reach, &request.scope, now).await?;
-        }
-        if let Some(user_code) = device_user_code(asked.params) {
-            Box::pin(allow_device(&mut work, user_code, row)).await?;
-            self.0.stores.commit_with_audit(work, &[event]).await?;
-            return Ok(AuthorizeOutcome::Granted(proven.respond(Vec::new())));
-        }
-        if let Some(pushed) = proven.pushed {
-            Box::pin(pushed.spend(&mut work, login.authorizer, now)).await?;
-        }
-        work.authorization_codes().insert(&hash, &row).await?;
-        self.0.stores.commit_with_audit(work, &[event]).await?;
-        self.remember_organization(&proven.tenant_client, &wish, row.organization).await?;
-        Ok(granted())
-    }
-
-    /// The page after a refusal that is about the organization. `is_new`: the user has logged in for this request.
-    fn ask_about_organization(
-        &self,
-        TenantClient { entry, client, .. }: &TenantClient,
-        refusal: AccessRefusal,
-        prompt: LoginPrompt,
-        ask: OrganizationPrompt,
-        is_new: bool,
-    ) -> AuthorizeOutcome {
-        if refusal == AccessRefusal::OrganizationNotChosen {
-            return AuthorizeOutcome::ChooseOrganization(prompt, Box::new(ask));
-        }
-        if refusal == AccessRefusal::NotMember {
-            return AuthorizeOutcome::NeedsOrganization(prompt, refusal.into());
-        }
-        let provider = ask
-            .choices
-            .first()
-            .and_then(|only| self.0.access.provider_of_organization(entry, client, only.id));
-        if refusal == AccessRefusal::OrganizationLoginOnly && (provider.is_some() || !is_new) {
-            AuthorizeOutcome::LogIn(LoginPrompt { provider, create: false, ..prompt })
-        } else {
-            AuthorizeOutcome::NotAllowed(prompt, refusal.into())
-        }
-    }
-
-    fn consent_prompt(
-        &self,
-        asked: &AuthorizeInput<'_>,
-        proven: &CheckedClient,
-        request: &AuthorizationRequest,
-        user: &User,
-        begun: Timestamp,
-    ) -> Result<ConsentPrompt> {
-        let TenantClient { entry, client, .. } = &proven.tenant_client;
-        let described = entry.scopes.scopes.iter().filter(|known| request.scope.contains(&known.name));
-        Ok(ConsentPrompt {
-            tenant: entry.tenant.slug.clone(),
-            client_id: client.client_id.clone(),
-            client_name: client.name.clone(),
-            scopes: described.map(|known| (known.name.clone(), known.description.clone())).collect(),
-            apis: describe_apis(
-                &entry.tenant,
-                if request.resources.is_empty() { &client.default_audiences } else { &request.resources },
-            ),
-            redirect_uri: Some(&proven.redirect_uri)
-                .filter(|uri| client.is_agent() && client.allows_redirect_uri(uri))
-                .cloned(),
-            organization: None,
-            organization_id: None,
-            manages_all_organizations: false,
-            email: user.label().to_owned(),
-            locale: user.locale.clone(),
-            below_tenant: asked.path.is_some(),
-            ui_locales: asked.params.get("ui_locales").filter(|text| text.len() <= 128).map(str::to_owned),
-            return_to: self.return_to(asked, &proven.tenant_client, begun)?,
         })
     }
 }
