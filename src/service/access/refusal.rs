@@ -84,6 +84,34 @@ impl AccessRefusal {
         matches!(self, Self::PasskeyRequired | Self::MfaRequired)
     }
 
+    /// Whether the same login could get in for another organization. Each organization can have login rules of its own.
+    pub(crate) fn depends_on_organization(self) -> bool {
+        match self {
+            Self::NotMember
+            | Self::OrganizationNotChosen
+            | Self::OrganizationLoginOnly
+            | Self::OutsideNetworks
+            | Self::LoginTooOld
+            | Self::PasskeyRequired
+            | Self::MfaRequired => true,
+            Self::Expired
+            | Self::TenantSuspended
+            | Self::ClientDisabled
+            | Self::MethodClosed
+            | Self::UserDisabled
+            | Self::UserLocked
+            | Self::DirectoryOnly
+            | Self::SsoOnly
+            | Self::RegistrationUnconfirmed
+            | Self::OrganizationAccount
+            | Self::NotAllowed
+            | Self::AudienceRemoved
+            | Self::ApiNotAllowed
+            | Self::EmailUnverified
+            | Self::NoAdministrator => false,
+        }
+    }
+
     /// The reason in the audit event of a refused code or refresh token.
     pub fn audit_reason(self) -> &'static str {
         match self {

@@ -22,6 +22,7 @@ mod logout;
 mod new_token;
 pub(crate) mod presented_token;
 mod refresh;
+mod refresh_writes;
 pub(crate) mod role_claims;
 pub(crate) mod start;
 

@@ -11,23 +11,20 @@ use hellojohn_crypto::opaque_token::OpaqueToken;
 use hellojohn_crypto::sealed_successor::open_successor;
 use hellojohn_crypto::secret::SecretString;
 use hellojohn_domain::accounts::user::User;
-use hellojohn_domain::events::NewEvent;
 use hellojohn_domain::oauth::consent::OFFLINE_SCOPE;
-use hellojohn_domain::organizations::{OrganizationId, OrganizationRef};
+use hellojohn_domain::organizations::OrganizationRef;
 use hellojohn_domain::roles::held_roles::HeldRoles;
 use hellojohn_domain::sessions::refresh_token::{FamilyGrant, RefreshToken, RevocationReason, TokenFamily};
 use hellojohn_store::Database;
-use hellojohn_store::pg::sessions::refresh_renewal::TokenRenewal;
-use hellojohn_store::pg::sessions::refresh_rotation::{TokenReplacement, TokenRotation, TokenWithUser};
+use hellojohn_store::pg::sessions::refresh_rotation::TokenWithUser;
 use uuid::Uuid;
 
-use crate::access::{
-    AccessPoint, AccessRefusal, AccessRequest, AllowedGrant, FactSource, Grant, GrantWidening,
-};
+use crate::access::{AccessPoint, AccessRequest, AllowedGrant, FactSource, Grant, GrantWidening};
 use crate::audit::{AccountAction, AccountEvent, AuditEvent as _, AuditOutcome, Requester};
 use crate::sessions::Sessions;
 use crate::sessions::new_token::NewTokenTerms;
 use crate::sessions::presented_token::{KnownToken, TokenKeeping, TokenStanding, locator_of};
+use crate::sessions::refresh_writes::{FamilyChange, RefreshedSession};
 use crate::sessions::start::may_refresh;
 use crate::tokens::dpop::ProvenKey;
 use crate::tokens::rights_claims::RightsClaims;
@@ -66,6 +63,8 @@ type InvalidityReason = &'static str;
 /// A presented token and what belongs to it.
 #[derive(Clone, Copy)]
 struct PresentedRefresh<'a> {
+    requester: &'a Requester,
+    exchange: &'a RefreshRequest,
     view: &'a View,
     entry: &'a TenantEntry,
     token: &'a OpaqueToken,
@@ -74,6 +73,21 @@ struct PresentedRefresh<'a> {
     /// If they were read with the token.
     roles: Option<&'a HeldRoles>,
     now: Timestamp,
+}
+
+impl<'a> PresentedRefresh<'a> {
+    fn audit_event(&self) -> AccountEvent<'a> {
+        let family = &self.presented.family;
+        AccountEvent {
+            requester: self.requester,
+            action: AccountAction::Refresh,
+            outcome: AuditOutcome::Ok,
+            tenant: self.token.tenant(),
+            actor: Some(family.user_id),
+            target: Some(family.id.0),
+            client_id: Some(family.client_id.as_str()),
+        }
+    }
 }
 
 /// What to do with a token, by its standing and its family.
@@ -94,16 +108,8 @@ enum SuccessorSource {
     Repeat(OpaqueToken),
 }
 
-/// What a refresh changes in its family.
-enum FamilyChange {
-    Replace(TokenReplacement),
-    Renew(TokenRenewal),
-    /// A retry.
-    Nothing,
-}
-
 /// How often a token is read. Another request can use it between reading and rotating, but only once.
-const LOOKS: usize = 3;
+const MAX_READS: usize = 3;
 
 impl Sessions {
     /// Exchanges a refresh token.
@@ -119,9 +125,9 @@ impl Sessions {
         let view = self.0.plane.view();
         let entry = view.tenant(token.tenant()).ok_or_else(|| invalid_token("unknown tenant"))?;
         let database = self.0.stores.checked_database(&entry.tenant).await?;
-        let named = exchange.client_id.as_ref().and_then(|client_id| entry.clients.get(client_id));
-        let with_roles = named.is_some_and(|client| self.expects_roles(AccessPoint::Refresh, entry, client));
-        for _ in 0..LOOKS {
+        let client = exchange.client_id.as_ref().and_then(|client_id| entry.clients.get(client_id));
+        let with_roles = client.is_some_and(|client| self.expects_roles(AccessPoint::Refresh, entry, client));
+        for _ in 0..MAX_READS {
             let found = database.find_presented_token(token.tenant(), locator_of(&token), with_roles).await;
             let TokenWithUser { presented, user, roles } =
                 found?.ok_or_else(|| invalid_token("unknown token"))?;
@@ -130,6 +136,8 @@ impl Sessions {
             let now = self.0.clock.now();
             let roles = roles.map(|roles| roles.at(now));
             let case = PresentedRefresh {
+                requester,
+                exchange,
                 view: &view,
                 entry,
                 token: &token,
@@ -138,7 +146,7 @@ impl Sessions {
                 roles: roles.as_ref(),
                 now,
             };
-            if let Some(tokens) = self.exchange_presented(requester, exchange, &database, &case).await? {
+            if let Some(tokens) = self.exchange_presented(&database, &case).await? {
                 return Ok(tokens);
             }
         }
@@ -148,41 +156,56 @@ impl Sessions {
     /// Exchanges the token as it was read; `None` if it was used or revoked meanwhile.
     async fn exchange_presented(
         &self,
-        requester: &Requester,
-        exchange: &RefreshRequest,
         database: &Database,
         case: &PresentedRefresh<'_>,
     ) -> Result<Option<TokenSet>> {
-        let PresentedRefresh { view, entry, token, presented, user, roles, now } = *case;
-        let event = AccountEvent {
-            requester,
-            action: AccountAction::Refresh,
-            outcome: AuditOutcome::Ok,
-            tenant: token.tenant(),
-            actor: Some(presented.family.user_id),
-            target: Some(presented.family.id.0),
-            client_id: Some(presented.family.client_id.as_str()),
-        };
+        let PresentedRefresh { exchange, view, entry, presented, now, .. } = *case;
+        let event = case.audit_event();
         // First, so that a used token without its key cannot end the session.
-        let key = check_refresh_key(exchange, case, &event)?;
+        let key = check_refresh_key(case)?;
         let (scope, source) = match self.decide_refresh(database, case).await? {
             RefreshDecision::Issue(scope, source) => (scope, source),
             RefreshDecision::RevokeFamily => {
-                Box::pin(self.revoke_reused_family(case, &event)).await?;
+                self.revoke_reused_family(case).await?;
                 return Err(invalid_token("used before; the session was revoked"));
             }
             RefreshDecision::Refuse(why) => return Err(log_refusal(&event, why)),
         };
-        let client = check_refresh_request(exchange, case, &scope).map_err(|why| log_refusal(&event, why))?;
+        let client = check_refresh_request(case, &scope).map_err(|why| log_refusal(&event, why))?;
         let rebound = key
             .as_ref()
             .map(|key| Box::new(TokenFamily { dpop_jkt: Some(key.jkt.clone()), ..presented.family.clone() }));
         let family = rebound.as_deref().unwrap_or(&presented.family);
-        let grant = Grant::of_family(family, &scope);
-        let named =
+
+        let requested_organization =
             exchange.organization.as_ref().filter(|_| client.organizations != ClientOrganizations::Off);
-        let grant = match named {
-            Some(named) => grant.widened(GrantWidening::OrganizationSwitch(client, named)),
+        let grant = Grant::of_family(family, &scope);
+        let grant = self.check_refresh_access(case, client, grant, requested_organization).await?;
+        if let Some(key) = &key {
+            key.use_up(&self.0.stores, &entry.tenant).await?;
+        }
+        check_switch(requested_organization, &grant)?;
+        let switch = grant.organization().filter(|new| family.organization != Some(*new));
+
+        // If the client gets a lost scope back later, this session does not.
+        let terms = NewTokenTerms { view, entry, client, family, scope: grant.scope(), now };
+        let (successor, change) = self.choose_successor(&terms, case.token, source)?;
+        let tokens = self.sign_tokens(case, client, family, grant, &successor).await?;
+        let session = RefreshedSession { entry, family, switch, event };
+        Ok(self.store_refresh(database, &session, change).await?.then(|| tokens.counted()))
+    }
+
+    /// Asks the access policy what is left of the session's grant, in the requested organization if there is one.
+    async fn check_refresh_access(
+        &self,
+        case: &PresentedRefresh<'_>,
+        client: &Client,
+        grant: Grant,
+        requested_organization: Option<&OrganizationRef>,
+    ) -> Result<AllowedGrant> {
+        let PresentedRefresh { requester, entry, user, roles, .. } = *case;
+        let grant = match requested_organization {
+            Some(organization) => grant.widened(GrantWidening::OrganizationSwitch(client, organization)),
             None => grant,
         };
         let request = AccessRequest {
@@ -193,161 +216,96 @@ impl Sessions {
             grant,
             ip: Some(requester.ip),
         };
-        let mut grant = match self.0.access.check(FactSource::Roles(&self.0.stores, roles), request).await? {
-            Ok(allowed) => allowed.grant,
-            Err(refusal) => {
-                Box::pin(self.0.stores.record_repeatable_refusal(&event, refusal.audit_reason())).await;
-                // The token stays valid for its present organization, so the client must not throw it away.
-                let is_of_switch =
-                    named.is_some() && client.first_party && refusal >= AccessRefusal::NotMember;
-                return Err(if is_of_switch {
-                    refusal.into()
-                } else {
-                    invalid_token(refusal.audit_reason())
-                });
-            }
+        let refusal = match self.0.access.check(FactSource::Roles(&self.0.stores, roles), request).await? {
+            Ok(allowed) => return Ok(allowed.grant),
+            Err(refusal) => refusal,
         };
-        if let Some(key) = &key {
-            Box::pin(key.use_up(&self.0.stores, &entry.tenant)).await?;
-        }
-        check_switch(named, &grant)?;
-        let switch = grant.organization().filter(|new| family.organization != Some(*new));
-        // If the client gets a lost scope back later, this session does not.
-        let terms = NewTokenTerms { view, entry, client, family, scope: grant.scope(), now };
-        let (successor, change) = match source {
+        self.0.stores.record_access_refusal(&case.audit_event(), refusal).await;
+        // The token stays valid for its present organization, so the client must not throw it away.
+        let is_of_switch =
+            requested_organization.is_some() && client.first_party && refusal.depends_on_organization();
+        Err(if is_of_switch { refusal.into() } else { invalid_token(refusal.audit_reason()) })
+    }
+
+    /// The refresh token of the response, and what it changes in the family.
+    fn choose_successor(
+        &self,
+        terms: &NewTokenTerms<'_>,
+        token: &OpaqueToken,
+        source: SuccessorSource,
+    ) -> Result<(OpaqueToken, FamilyChange)> {
+        Ok(match source {
             SuccessorSource::Repeat(successor) => (successor, FamilyChange::Nothing),
-            SuccessorSource::Newest(TokenKeeping::InFamily { .. }) if keeps_token(family, client) => {
-                (token.clone(), FamilyChange::Renew(self.make_renewal(&terms, token)))
+            SuccessorSource::Newest(TokenKeeping::InFamily { .. })
+                if keeps_token(terms.family, terms.client) =>
+            {
+                (token.clone(), FamilyChange::Renew(self.make_renewal(terms, token)))
             }
             SuccessorSource::Newest(keeping) => {
-                let (successor, replacement) = self.make_successor(&terms, token, keeping)?;
+                let (successor, replacement) = self.make_successor(terms, token, keeping)?;
                 (successor, FamilyChange::Replace(replacement))
             }
-        };
+        })
+    }
+
+    /// The tokens of the response, with the part of the grant that the request asks for.
+    async fn sign_tokens(
+        &self,
+        case: &PresentedRefresh<'_>,
+        client: &Client,
+        family: &TokenFamily,
+        mut grant: AllowedGrant,
+        successor: &OpaqueToken,
+    ) -> Result<TokenSet> {
+        let PresentedRefresh { exchange, view, entry, user, roles, now, .. } = *case;
         let redemption = exchange.at_token_endpoint.as_ref();
-        let wanted = redemption.and_then(|redemption| redemption.scope.as_deref());
-        narrow_scope(&mut grant, client, wanted)?;
-        let wanted = redemption.map(|redemption| redemption.resources.as_slice()).unwrap_or_default();
-        let allowed = &grant.for_token(entry, client, wanted)?;
+        narrow_scope(&mut grant, client, redemption.and_then(|redemption| redemption.scope.as_deref()))?;
+        let resources = redemption.map(|redemption| redemption.resources.as_slice()).unwrap_or_default();
+        let allowed = &grant.for_token(entry, client, resources)?;
         let rights = RightsClaims::of(entry, client, allowed.scope());
-        let authority = match self.known_role_claims(entry, roles, &family.amr, &rights) {
+        let role_claims = match self.known_role_claims(entry, roles, &family.amr, &rights) {
             Some(claims) => claims,
             None => self.read_role_claims_alone(entry, (user.id, &family.amr), &rights).await?,
         };
-        let named = match user.username {
+        let with_username = match user.username {
             Some(_) => None,
-            None => Some(Box::pin(self.with_username_alone(entry, user)).await?),
+            None => Some(self.with_username_alone(entry, user).await?),
         };
-        let user = named.as_ref().unwrap_or(user);
         let grant = AuthorizedGrant {
             view,
             entry,
             client,
-            user,
+            user: with_username.as_ref().unwrap_or(user),
             family,
             allowed,
             rights: &rights,
-            role_claims: &authority,
+            role_claims: &role_claims,
             nonce: None,
         };
-        let tokens = self.0.tokens.issue(&grant, Some(SecretString::from(successor.expose())), now)?;
-        if let Some(organization) = switch {
-            Box::pin(self.remember_switch(entry, family, organization)).await?;
-        }
-        if let FamilyChange::Replace(replacement) = change {
-            let rotation = TokenRotation {
-                replacement,
-                event: self.0.stores.event_row(&event),
-                is_audited: self.0.stores.is_audited(&event),
-            };
-            let events = self.0.stores.events_of_audit(&event, &rotation.event);
-            let is_rotated = if events.is_empty() && switch.is_none() {
-                database.rotate_refresh_token(rotation).await?
-            } else {
-                Box::pin(self.rotate_in_transaction(entry, rotation, events, switch)).await?
-            };
-            if !is_rotated {
-                return Ok(None);
-            }
-            event.log();
-        } else {
-            let tell = async {
-                let mut work = self.0.stores.begin(&entry.tenant).await?;
-                if let FamilyChange::Renew(renewal) = &change
-                    && !work.refresh_tokens().renew(renewal).await?
-                {
-                    work.rollback();
-                    return Ok(false);
-                }
-                if let Some(organization) = switch {
-                    work.refresh_tokens().switch_organization(family.id, organization).await?;
-                }
-                self.0.stores.commit_with_audit(work, &[event]).await.map(|()| true)
-            };
-            if !Box::pin(tell).await? {
-                return Ok(None);
-            }
-        }
-        Ok(Some(tokens.counted()))
-    }
-
-    /// Makes the organization the client's choice in the family's browser session. This comes before the rotation, so that a
-    /// failure leaves the token valid. In the rotation's transaction, it could deadlock with a logout.
-    async fn remember_switch(
-        &self,
-        entry: &TenantEntry,
-        family: &TokenFamily,
-        organization: OrganizationId,
-    ) -> Result<()> {
-        let (Some(sid), client) = (family.browser_session, family.client_uuid) else { return Ok(()) };
-        let found =
-            self.0.stores.read(&entry.tenant).await?.browser_sessions().id_of(family.user_id, sid).await?;
-        let Some(session) = found else { return Ok(()) };
-        let write = self.0.stores.write_once(&entry.tenant, async move |work| {
-            work.browser_sessions().choose_organization(session, client, organization).await
-        });
-        Box::pin(write).await
-    }
-
-    async fn rotate_in_transaction(
-        &self,
-        entry: &TenantEntry,
-        rotation: TokenRotation,
-        events: Vec<NewEvent>,
-        switch: Option<OrganizationId>,
-    ) -> Result<bool> {
-        let mut work = self.0.stores.begin(&entry.tenant).await?;
-        let family = rotation.replacement.family;
-        let is_rotated = work.rotate_refresh_token(rotation).await?;
-        if is_rotated {
-            if let Some(organization) = switch {
-                work.refresh_tokens().switch_organization(family, organization).await?;
-            }
-            work.report_all(events);
-            work.commit().await?;
-        }
-        Ok(is_rotated)
+        self.0.tokens.issue(&grant, Some(SecretString::from(successor.expose())), now)
     }
 
     async fn with_username_alone(&self, entry: &TenantEntry, user: &User) -> Result<User> {
-        let mut work = self.0.stores.begin(&entry.tenant).await?;
-        let user = self.with_username(&mut work, entry, user).await?;
-        work.commit().await?;
-        Ok(user)
+        Box::pin(async move {
+            let mut work = self.0.stores.begin(&entry.tenant).await?;
+            let user = self.with_username(&mut work, entry, user).await?;
+            work.commit().await?;
+            Ok(user)
+        })
+        .await
     }
 
     /// Revokes the family of a token that was used before.
-    async fn revoke_reused_family(
-        &self,
-        case: &PresentedRefresh<'_>,
-        event: &AccountEvent<'_>,
-    ) -> Result<()> {
-        let mut work = self.0.stores.begin(&case.entry.tenant).await?;
-        let id = case.presented.family.id;
-        work.refresh_tokens().revoke_family(id, case.now, RevocationReason::Reuse).await?;
-        let outcome = AuditOutcome::Refused("used_before");
-        let event = AccountEvent { action: AccountAction::TokenReuse, outcome, ..*event };
-        self.0.stores.commit_with_audit(work, &[event]).await
+    async fn revoke_reused_family(&self, case: &PresentedRefresh<'_>) -> Result<()> {
+        Box::pin(async move {
+            let mut work = self.0.stores.begin(&case.entry.tenant).await?;
+            let id = case.presented.family.id;
+            work.refresh_tokens().revoke_family(id, case.now, RevocationReason::Reuse).await?;
+            let outcome = AuditOutcome::Refused("used_before");
+            let event = AccountEvent { action: AccountAction::TokenReuse, outcome, ..case.audit_event() };
+            self.0.stores.commit_with_audit(work, &[event]).await
+        })
+        .await
     }
 
     /// Decides by the token's standing and its family.
@@ -438,34 +396,33 @@ fn keeps_token(family: &TokenFamily, client: &Client) -> bool {
 }
 
 /// The DPoP key of the new access token. Only a client that authenticates may change its key (RFC 9449 §5).
-fn check_refresh_key(
-    exchange: &RefreshRequest,
-    case: &PresentedRefresh<'_>,
-    event: &AccountEvent<'_>,
-) -> Result<Option<ProvenKey>> {
+fn check_refresh_key(case: &PresentedRefresh<'_>) -> Result<Option<ProvenKey>> {
     let family = &case.presented.family;
     let client = case.entry.clients.get(&family.client_id).filter(|client| client.id == family.client_uuid);
     // A session stays bound when its client's setting is turned off.
     if family.dpop_jkt.is_none() && client.is_none_or(|client| !client.require_dpop) {
         return Ok(None);
     }
-    let key = ProvenKey::of_request(&event.requester.dpop, case.view, case.entry, case.now)?;
-    let is_authenticated = client.zip(exchange.at_token_endpoint.as_ref()).is_some_and(|(client, sender)| {
-        client.client_type == ClientType::Confidential && sender.client_uuid == client.id
-    });
+    let key = ProvenKey::of_request(&case.requester.dpop, case.view, case.entry, case.now)?;
+    let is_authenticated =
+        client.zip(case.exchange.at_token_endpoint.as_ref()).is_some_and(|(client, sender)| {
+            client.client_type == ClientType::Confidential && sender.client_uuid == client.id
+        });
     match &family.dpop_jkt {
         _ if is_authenticated => Ok(Some(key)),
         Some(jkt) if *jkt == key.jkt => Ok(Some(key)),
-        Some(_) => Err(log_refusal(event, "another_dpop_key")),
+        Some(_) => Err(log_refusal(&case.audit_event(), "another_dpop_key")),
         // A thief could otherwise bind the session to a key of their own.
-        None => Err(log_refusal(event, "began_without_dpop")),
+        None => Err(log_refusal(&case.audit_event(), "began_without_dpop")),
     }
 }
 
 /// Every client may repeat the organization that its session has.
-fn check_switch(named: Option<&OrganizationRef>, grant: &AllowedGrant) -> Result<()> {
+fn check_switch(requested: Option<&OrganizationRef>, grant: &AllowedGrant) -> Result<()> {
     let present = grant.organization_claims();
-    if named.is_none_or(|named| present.is_some_and(|present| named.names(present.id, &present.slug))) {
+    if requested
+        .is_none_or(|requested| present.is_some_and(|present| requested.names(present.id, &present.slug)))
+    {
         return Ok(());
     }
     Err(Error::new(Code::UnauthorizedClient)
@@ -498,11 +455,10 @@ fn invalid_token(why: InvalidityReason) -> Error {
 
 /// Checks the request against the client, and returns that.
 fn check_refresh_request<'a>(
-    exchange: &RefreshRequest,
     case: &PresentedRefresh<'a>,
     scope: &[ScopeName],
 ) -> std::result::Result<&'a Client, InvalidityReason> {
-    let (entry, family) = (case.entry, &case.presented.family);
+    let (exchange, entry, family) = (case.exchange, case.entry, &case.presented.family);
     if exchange.client_id.as_ref().is_some_and(|client_id| *client_id != family.client_id) {
         return Err("another_client_named");
     }
