@@ -206,11 +206,6 @@ impl Node {
         reason.unwrap_or_else(|| "the node has gone".to_owned())
     }
 
-    /// Compares the files with the state now instead of at the next scan.
-    pub fn rescan_files(&self) {
-        self.projector.rescan();
-    }
-
     /// What the clocks of the peers show. Only a leader measures them.
     pub fn peer_times(&self) -> Vec<Timestamp> {
         self.shared.clocks.times()

@@ -101,9 +101,9 @@ impl Projector {
         self.handle.status()
     }
 
-    /// See [`ProjectorHandle::rescan`].
+    /// Asks for a comparison of all files, byte by byte.
     pub fn rescan(&self) {
-        self.handle.rescan();
+        self.handle.shared.rescan.notify_one();
     }
 
     /// Stops the projection after the current file, and waits some seconds at most. May be called again.
@@ -130,11 +130,6 @@ impl ProjectorHandle {
     /// The status. Takes no lock.
     pub fn status(&self) -> Arc<ProjectionStatus> {
         self.shared.board.read()
-    }
-
-    /// Asks for a comparison of all files, byte by byte.
-    pub fn rescan(&self) {
-        self.shared.rescan.notify_one();
     }
 }
 
