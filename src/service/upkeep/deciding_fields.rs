@@ -2,7 +2,6 @@
 //! a text concerns none, and a change of one client only that client's.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::hash::{DefaultHasher, Hash, Hasher as _};
 use std::sync::Arc;
 
 use hellojohn_control::documents::{Client, SocialProvider, SourceKey};
@@ -10,6 +9,9 @@ use hellojohn_control::{ClientId, TenantEntry};
 use hellojohn_domain::factors::mfa::AMR_OTP;
 use hellojohn_domain::login::first_factor::AMR_PASSKEY;
 use hellojohn_store::pg::upkeep::bulk_tasks::BulkTask;
+use serde::Serialize;
+use serde_json::json;
+use sha2::{Digest as _, Sha256};
 
 use super::bulk_changes::BulkOrder;
 use crate::access::check_tenant;
@@ -23,7 +25,7 @@ pub(super) struct DecidingFields<'a> {
 }
 
 /// The names in a client's `providers`, and its other limits.
-#[derive(Debug, Hash)]
+#[derive(Debug, Serialize)]
 struct LimitsOfClient<'a> {
     methods: BTreeSet<&'a str>,
     excludes_organization_accounts: bool,
@@ -44,10 +46,10 @@ impl LimitsOfClient<'_> {
     }
 }
 
-fn hash_of(fields: &impl Hash) -> i64 {
-    let mut hasher = DefaultHasher::new();
-    fields.hash(&mut hasher);
-    hasher.finish().cast_signed()
+/// PostgreSQL stores the hash, so every build must compute the same one.
+fn hash_of(fields: &impl Serialize) -> i64 {
+    let digest = Sha256::digest(json!(fields).to_string());
+    i64::from_be_bytes(std::array::from_fn(|index| digest[index]))
 }
 
 /// The domains whose users must log in at the provider, beside the linked users. `None` unless it has `ssoOnly`.
@@ -205,5 +207,20 @@ impl<'a> DecidingFields<'a> {
             excludes_organization_accounts: client.exclude_organization_accounts,
             admitted,
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_hash_is_the_start_of_the_sha_256_of_the_fields_as_json() {
+        let limits = LimitsOfClient {
+            methods: ["password"].into(),
+            excludes_organization_accounts: false,
+            admitted: Some(["staff"].into()),
+        };
+        assert_eq!(format!("{:016x}", hash_of(&limits)), "d8359abc556fae6d");
     }
 }
