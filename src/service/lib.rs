@@ -8,6 +8,7 @@
 pub mod access;
 pub mod accounts;
 pub mod audit;
+mod base;
 pub mod console;
 pub mod control_plane;
 pub mod databases;
@@ -37,6 +38,7 @@ pub mod user_store;
 pub mod users;
 
 pub use access::admin_rights::AdminRights;
+pub use base::ServiceBase;
 pub use error::{Error, Payload, RateLimit, Result};
 pub use hellojohn_api::{AdminTask, Code, FieldError};
 pub use request::implied_tenant::implied_tenant;

@@ -216,11 +216,11 @@ impl ControlPlaneService {
         // These would get all rights of their user once the client is no proxy, agent or SAML client.
         if passes_tokens_on(old) && !passes_tokens_on(&new) {
             let task = BulkTask::EndUserRights { id, name: client_id.to_string() };
-            Box::pin(self.upkeep.make_bulk_change(tenant, task)).await?;
+            Box::pin(self.upkeep.bulk.make_bulk_change(tenant, task)).await?;
         }
         if old.allows_password_grant() && !new.allows_password_grant() {
             let task = BulkTask::EndPasswordGrants { id, name: client_id.to_string() };
-            Box::pin(self.upkeep.make_bulk_change(tenant, task)).await?;
+            Box::pin(self.upkeep.bulk.make_bulk_change(tenant, task)).await?;
         }
         let mut after = TenantEntry::clone(before);
         after.clients.insert(client_id.clone(), Arc::new(new));
@@ -494,6 +494,6 @@ impl ControlPlaneService {
         work.bulk_changes().start(&task, 0, now).await?;
         self.stores.commit_with_audit(work, &[*event]).await?;
         // No decision refuses a session that the change has not reached, so a success must wait for its end.
-        self.upkeep.finish_changes(&entry.tenant, &[task]).await
+        self.upkeep.bulk.finish_changes(&entry.tenant, &[task]).await
     }
 }

@@ -86,7 +86,7 @@ impl ControlPlaneService {
             let is_renamed = group.renamed_from.as_set().is_some_and(|old| tenant.is_rename(old, name));
             if tenant.deleted_groups.contains(name) {
                 Box::pin(
-                    self.upkeep.make_bulk_change(tenant, BulkTask::EmptyGroup { name: name.to_owned() }),
+                    self.upkeep.bulk.make_bulk_change(tenant, BulkTask::EmptyGroup { name: name.to_owned() }),
                 )
                 .await?;
             } else if is_renamed && !tenant.settings.groups.contains_key(name) {

@@ -21,7 +21,6 @@ pub(crate) mod trusted_device;
 
 use std::sync::Arc;
 
-use hellojohn_cluster::ControlPlane;
 use hellojohn_control::documents::Tenant;
 use hellojohn_crypto::opaque_token::OpaqueToken;
 use hellojohn_crypto::recovery_code::RecoveryCode;
@@ -30,9 +29,7 @@ use hellojohn_crypto::secret::SecretString;
 use hellojohn_crypto::subject_key::SubjectHasher;
 use hellojohn_domain::accounts::user::{User, UserId};
 use hellojohn_domain::factors::mfa::{TotpCode, TotpFactor};
-use hellojohn_domain::runtime::clock::Clock;
 use hellojohn_domain::runtime::opaque_arc::OpaqueArc;
-use hellojohn_domain::runtime::rng::Rng;
 use hellojohn_domain::sessions::refresh_token::TokenHash;
 use hellojohn_store::UnitOfWork;
 
@@ -42,23 +39,17 @@ use self::recovery_code::RecoveryCodeKind;
 pub use self::recovery_link::is_by_recovery_link;
 use self::sms::SmsCodeKind;
 use self::totp::TotpKind;
-use crate::access::AccessPolicy;
 use crate::audit::{AccountAction, AccountEvent, AuditOutcome, AuditReason, AuditedError, AuditedResult};
+use crate::base::{ServiceBase, deref_to_base};
 use crate::delivery::sent_codes::SentCodes;
 use crate::factors::passkey_ceremonies::{PasskeyCeremonies, PasskeyProof};
 use crate::settings::AccountSettings;
-use crate::user_store::UserStores;
 use crate::{Code, Error, Result};
 
 /// The parts of [`SecondFactors`].
 #[derive(Debug)]
 pub struct FactorParts {
-    /// Tenants.
-    pub plane: ControlPlane,
-    /// The user databases.
-    pub stores: UserStores,
-    /// Knows who is an administrator.
-    pub access: AccessPolicy,
+    pub base: ServiceBase,
     /// Encrypts TOTP secrets.
     pub sealer: Arc<Sealer>,
     /// Hashes recovery codes with the master key.
@@ -69,9 +60,9 @@ pub struct FactorParts {
     pub passkeys: PasskeyCeremonies,
     /// The limit on wrong proofs.
     pub settings: Arc<AccountSettings>,
-    pub clock: Arc<dyn Clock>,
-    pub rng: Arc<dyn Rng>,
 }
+
+deref_to_base!(FactorParts);
 
 /// The second factors of all accounts. Cheap to clone.
 #[derive(Debug, Clone)]

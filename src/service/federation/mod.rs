@@ -20,16 +20,13 @@ mod trusted_mfa;
 
 use std::sync::Arc;
 
-use hellojohn_cluster::ControlPlane;
-use hellojohn_domain::runtime::clock::Clock;
 use hellojohn_domain::runtime::opaque_arc::OpaqueArc;
-use hellojohn_domain::runtime::rng::Rng;
 
 pub use self::finish::{SocialLogin, SocialOutcome, SocialReturn};
 pub use self::login_code::LoginCodeRequest;
 pub use self::start::{ProviderRedirect, SocialStart, SocialTarget};
-use crate::access::AccessPolicy;
 use crate::accounts::AccountChanges;
+use crate::base::{ServiceBase, deref_to_base};
 use crate::delivery::MailWriter;
 use crate::hooks::HookCaller;
 use crate::login::LoginService;
@@ -38,21 +35,17 @@ use crate::saml::SamlService;
 use crate::sessions::Sessions;
 use crate::sources::linker::AccountLinker;
 use crate::sources::providers::SocialLogins;
-use crate::user_store::UserStores;
 
 /// The parts of a [`FederationService`].
 #[derive(Debug)]
 pub struct FederationParts {
+    pub base: ServiceBase,
     /// Has the steps that all logins share.
     pub login: LoginService,
     /// Speaks to SAML providers.
     pub saml: SamlService,
     /// Changes email addresses, passwords and factors.
     pub accounts: AccountChanges,
-    /// Tenants and clients.
-    pub plane: ControlPlane,
-    /// The user databases.
-    pub stores: UserStores,
     /// The sessions of users.
     pub sessions: Sessions,
     /// Links accounts, and cleans those that a stranger has registered.
@@ -63,15 +56,11 @@ pub struct FederationParts {
     pub mails: MailWriter,
     /// Identity providers.
     pub social: Arc<SocialLogins>,
-    /// Decides who gets in.
-    pub access: AccessPolicy,
     /// Rate limits.
     pub limits: RateLimiter,
-    /// The clock.
-    pub clock: Arc<dyn Clock>,
-    /// Randomness.
-    pub rng: Arc<dyn Rng>,
 }
+
+deref_to_base!(FederationParts);
 
 /// Logins at identity providers. Cheap to clone.
 #[derive(Debug, Clone)]

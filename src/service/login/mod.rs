@@ -39,7 +39,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 pub use browser_login::{BrowserEntry, BrowserLogin};
-use hellojohn_cluster::{ControlPlane, Sealing};
+use hellojohn_cluster::Sealing;
 use hellojohn_connectors::providers::directory::DirectoryClient;
 use hellojohn_control::{ClientId, Slug};
 use hellojohn_crypto::hash_pool::{HashPool, HashPoolError};
@@ -47,9 +47,7 @@ use hellojohn_crypto::password::Password;
 use hellojohn_crypto::secret::SecretString;
 use hellojohn_domain::accounts::password_policy::PasswordPolicy;
 use hellojohn_domain::oauth::consent::ConsentPolicy;
-use hellojohn_domain::runtime::clock::Clock;
 use hellojohn_domain::runtime::opaque_arc::OpaqueArc;
-use hellojohn_domain::runtime::rng::Rng;
 pub use mail_code::{MailCodeLogin, MailCodeOutcome, ProvenNewcomer};
 pub use methods::LoginMethod;
 pub use password::Credentials;
@@ -58,9 +56,9 @@ pub use pending_login::{CompletedLogin, MfaRequired, PendingLoginAnswer, Pending
 pub use sequence::LoginOutcome;
 pub use terms::TermsAnswer;
 
-use crate::access::AccessPolicy;
 use crate::accounts::AccountChanges;
 use crate::accounts::fields::password_policy_of;
+use crate::base::{ServiceBase, deref_to_base};
 use crate::delivery::sent_codes::SentCodes;
 use crate::delivery::{MailSamples, MailWriter};
 use crate::factors::SecondFactors;
@@ -73,7 +71,6 @@ use crate::settings::AccountSettings;
 use crate::sources::linker::AccountLinker;
 use crate::sources::providers::SocialLogins;
 use crate::tokens::authenticator::Authenticator;
-use crate::user_store::UserStores;
 use crate::{Code, Error, Result};
 
 /// `Retry-After` for a busy node.
@@ -82,11 +79,8 @@ pub(crate) const BUSY_RETRY: Duration = Duration::from_secs(1);
 /// The parts of a [`LoginService`].
 #[derive(Debug)]
 pub struct LoginParts {
+    pub base: ServiceBase,
     pub accounts: AccountChanges,
-    /// Tenants and clients.
-    pub plane: ControlPlane,
-    /// The user databases.
-    pub stores: UserStores,
     /// Hashes passwords.
     pub hashes: Arc<HashPool>,
     /// Starts the session of a login.
@@ -109,8 +103,6 @@ pub struct LoginParts {
     pub authenticator: Authenticator,
     /// Identity providers.
     pub social: Arc<SocialLogins>,
-    /// Decides who gets in.
-    pub access: AccessPolicy,
     /// LDAP directories.
     pub directories: DirectoryClient,
     /// Opens the secrets of tenants.
@@ -119,11 +111,9 @@ pub struct LoginParts {
     pub limits: RateLimiter,
     /// The settings.
     pub settings: Arc<AccountSettings>,
-    /// The clock.
-    pub clock: Arc<dyn Clock>,
-    /// Randomness.
-    pub rng: Arc<dyn Rng>,
 }
+
+deref_to_base!(LoginParts);
 
 /// The use cases of logins. Cheap to clone.
 #[derive(Debug, Clone)]

@@ -45,7 +45,6 @@ pub use forward_auth::{ProtectedSite, ProxiedUser};
 pub use grants::RequestedGrant;
 pub use grants::device::{DeviceCodes, device_user_code};
 pub use grants::token_exchange::ACCESS_TOKEN_TYPE;
-use hellojohn_cluster::ControlPlane;
 use hellojohn_config::Config;
 use hellojohn_connectors::providers::ClientMetadataCache;
 use hellojohn_crypto::CipherFailure;
@@ -54,9 +53,7 @@ use hellojohn_crypto::master_keys::MasterKeys;
 use hellojohn_crypto::sealed_state::StateSealer;
 use hellojohn_crypto::secret::SecretString;
 use hellojohn_crypto::signed_timestamp::TimestampSigner;
-use hellojohn_domain::runtime::clock::Clock;
 use hellojohn_domain::runtime::opaque_arc::OpaqueArc;
-use hellojohn_domain::runtime::rng::Rng;
 pub use introspect::{Introspection, IntrospectionCaller};
 pub use kept_value::KEPT_VALUE_TTL;
 pub use logout::{LogoutInput, LogoutOutcome};
@@ -70,8 +67,7 @@ pub use trial::{ClientTrial, TrialStart};
 
 use super::login::LoginService;
 use super::tokens::TokenIssuer;
-use super::user_store::UserStores;
-use crate::access::AccessPolicy;
+use crate::base::{ServiceBase, deref_to_base};
 use crate::request::limits::RateLimiter;
 use crate::saml::SamlService;
 use crate::sessions::Sessions;
@@ -105,22 +101,17 @@ impl OAuthSettings {
 /// The parts of an [`OAuthService`].
 #[derive(Debug)]
 pub struct OAuthParts {
-    /// Tenants and clients.
-    pub plane: ControlPlane,
+    pub base: ServiceBase,
     /// The redirect URIs that agents publish.
     pub client_metadata: ClientMetadataCache,
     /// The short secrets that applications have proven at this node.
     pub proven_secrets: ProvenSecrets,
-    /// The user databases.
-    pub stores: UserStores,
     /// Knows login methods, and mails links.
     pub login_service: LoginService,
     /// Continues a logout at SAML parties.
     pub saml: SamlService,
     /// The sessions of users.
     pub sessions: Sessions,
-    /// Decides who gets in.
-    pub access: AccessPolicy,
     /// Reads access tokens.
     pub authenticator: Authenticator,
     /// Makes tokens.
@@ -139,11 +130,9 @@ pub struct OAuthParts {
     pub proxy_sealer: StateSealer,
     /// Encrypts what a browser keeps for a step of the hosted pages.
     pub step_sealer: StateSealer,
-    /// The time.
-    pub clock: Arc<dyn Clock>,
-    /// Randomness.
-    pub rng: Arc<dyn Rng>,
 }
+
+deref_to_base!(OAuthParts);
 
 /// The use cases of clients. Cheap to clone.
 #[derive(Debug, Clone)]

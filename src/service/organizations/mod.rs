@@ -25,14 +25,11 @@ mod sources;
 
 use std::sync::Arc;
 
-use hellojohn_cluster::ControlPlane;
 use hellojohn_control::documents::{OrganizationSettings, Tenant};
 use hellojohn_control::{Slug, TenantEntry};
 use hellojohn_crypto::subject_key::SubjectHasher;
 use hellojohn_domain::organizations::OrganizationRef;
-use hellojohn_domain::runtime::clock::Clock;
 use hellojohn_domain::runtime::opaque_arc::OpaqueArc;
-use hellojohn_domain::runtime::rng::Rng;
 pub(crate) use invitations::may_sender_invite;
 pub use invitations::{InvitationId, OrganizationManager};
 pub use locked::{LastOwner, LockedOrganization};
@@ -41,39 +38,31 @@ pub(crate) use member_login::MemberLogin;
 pub use own_organizations::MemberSession;
 pub(crate) use sources::{lock_organizations_first, take_mapped_roles};
 
-use crate::access::AccessPolicy;
 use crate::accounts::AccountChanges;
 use crate::audit::Administrator;
+use crate::base::{ServiceBase, deref_to_base};
 use crate::delivery::MailWriter;
 use crate::factors::SecondFactors;
 use crate::request::bulk_work::BulkWork;
-use crate::user_store::UserStores;
 use crate::{Code, Error, Result};
 
 /// The parts of an [`OrganizationService`].
 #[derive(Debug)]
 pub struct OrganizationParts {
+    pub base: ServiceBase,
     /// Knows whether a stranger may hold an account, and names inviters.
     pub accounts: AccountChanges,
-    /// Decides who gets in.
-    pub access: AccessPolicy,
     /// Knows whether a login showed every factor of its account.
     pub factors: SecondFactors,
-    /// Tenants.
-    pub plane: ControlPlane,
-    /// The user databases.
-    pub stores: UserStores,
     /// Ends the sessions of a disabled or deleted organization.
     pub bulk_work: Arc<dyn BulkWork>,
     /// Knows whether a tenant has a mail server.
     pub mails: MailWriter,
     /// Hashes the keys under which invitations and new organizations are counted.
     pub hasher: SubjectHasher,
-    /// The clock.
-    pub clock: Arc<dyn Clock>,
-    /// Randomness.
-    pub rng: Arc<dyn Rng>,
 }
+
+deref_to_base!(OrganizationParts);
 
 /// What administrators, owners and members do with organizations. Cheap to clone.
 #[derive(Debug, Clone)]

@@ -28,9 +28,7 @@ pub use applications::ConnectedApp;
 pub use change_password::PasswordChange;
 pub(crate) use export::read_user_export;
 pub use factor_change::NewRecoveryCodes;
-use hellojohn_cluster::ControlPlane;
 use hellojohn_crypto::hash_pool::HashPool;
-use hellojohn_domain::runtime::clock::Clock;
 use hellojohn_domain::runtime::opaque_arc::OpaqueArc;
 use hellojohn_store::UnitOfWork;
 pub use hellojohn_store::pg::factors::passkeys::Passkey;
@@ -42,9 +40,9 @@ pub use second_factor::{MfaStatus, Reauthentication};
 pub use tiles::ApplicationTile;
 pub use without_password::must_type_password;
 
-use crate::access::AccessPolicy;
 use crate::accounts::AccountChanges;
 use crate::audit::{AccountAction, AccountEvent, Requester};
+use crate::base::{ServiceBase, deref_to_base};
 use crate::delivery::sent_codes::SentCodes;
 use crate::factors::SecondFactors;
 use crate::factors::passkey_ceremonies::PasskeyCeremonies;
@@ -57,12 +55,12 @@ use crate::sessions::Sessions;
 use crate::settings::AccountSettings;
 use crate::sources::providers::SocialLogins;
 use crate::tokens::authenticator::{TokenUser, token_user_of};
-use crate::user_store::UserStores;
 use crate::{Code, Principal, Result};
 
 /// The parts of an [`OwnAccountService`].
 #[derive(Debug)]
 pub struct OwnAccountParts {
+    pub base: ServiceBase,
     pub accounts: AccountChanges,
     /// Checks passwords, and mails notices.
     pub login: LoginService,
@@ -80,21 +78,15 @@ pub struct OwnAccountParts {
     pub pictures: PictureService,
     /// Knows the names of identity providers.
     pub social: Arc<SocialLogins>,
-    /// Decides who gets in.
-    pub access: AccessPolicy,
-    /// Tenants and clients.
-    pub plane: ControlPlane,
-    /// The user databases.
-    pub stores: UserStores,
     /// Hashes passwords.
     pub hashes: Arc<HashPool>,
     /// Rate limits.
     pub limits: RateLimiter,
     /// Rules for passwords.
     pub settings: Arc<AccountSettings>,
-    /// The clock.
-    pub clock: Arc<dyn Clock>,
 }
+
+deref_to_base!(OwnAccountParts);
 
 /// What users do with their own account. Cheap to clone.
 #[derive(Debug, Clone)]

@@ -24,11 +24,8 @@ mod verify_email;
 
 use std::sync::Arc;
 
-use hellojohn_cluster::ControlPlane;
 use hellojohn_crypto::hash_pool::HashPool;
-use hellojohn_domain::runtime::clock::Clock;
 use hellojohn_domain::runtime::opaque_arc::OpaqueArc;
-use hellojohn_domain::runtime::rng::Rng;
 pub use hellojohn_store::pg::accounts::mail_tokens::ResetToken;
 
 pub use self::invitation::InvitationOffer;
@@ -39,8 +36,8 @@ pub use self::received_invitations::ReceivedInvitation;
 pub use self::register::{FirstSession, NewAccount, Registration, RegistrationOutcome};
 pub use self::request_mail_link::LinkRequest;
 pub use self::reset_password::{CompletedReset, PasswordReset};
-use crate::access::AccessPolicy;
 use crate::accounts::AccountChanges;
+use crate::base::{ServiceBase, deref_to_base};
 use crate::delivery::MailWriter;
 use crate::factors::SecondFactors;
 use crate::factors::passkey_ceremonies::PasskeyCeremonies;
@@ -51,19 +48,15 @@ use crate::sessions::Sessions;
 use crate::settings::AccountSettings;
 use crate::sources::linker::AccountLinker;
 use crate::tokens::authenticator::Authenticator;
-use crate::user_store::UserStores;
 
 /// The parts of a [`RegistrationService`].
 #[derive(Debug)]
 pub struct RegistrationParts {
+    pub base: ServiceBase,
     /// Has the steps that all logins share.
     pub login: LoginService,
     /// Changes email addresses, passwords and factors.
     pub accounts: AccountChanges,
-    /// Tenants and clients.
-    pub plane: ControlPlane,
-    /// The user databases.
-    pub stores: UserStores,
     /// Hashes passwords.
     pub hashes: Arc<HashPool>,
     /// The sessions of users.
@@ -80,17 +73,13 @@ pub struct RegistrationParts {
     pub mails: MailWriter,
     /// Reads access tokens.
     pub authenticator: Authenticator,
-    /// Decides who gets in.
-    pub access: AccessPolicy,
     /// Rate limits.
     pub limits: RateLimiter,
     /// Rules for passwords and registration.
     pub settings: Arc<AccountSettings>,
-    /// The clock.
-    pub clock: Arc<dyn Clock>,
-    /// Randomness.
-    pub rng: Arc<dyn Rng>,
 }
+
+deref_to_base!(RegistrationParts);
 
 /// Registration, invitations and mailed links. Cheap to clone.
 #[derive(Debug, Clone)]

@@ -6,20 +6,18 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use hellojohn_cluster::ControlPlane;
 use hellojohn_control::{Slug, TenantEntry};
 use hellojohn_crypto::hash_pool::{AdmittedLogin, HashPool};
 use hellojohn_crypto::sealed_answer::FormKey;
 use hellojohn_crypto::secret::SecretBytes;
-use hellojohn_domain::runtime::clock::Clock;
 use hellojohn_domain::runtime::opaque_arc::OpaqueArc;
-use hellojohn_domain::runtime::rng::{self, Rng};
+use hellojohn_domain::runtime::rng::{self};
 use hellojohn_store::RequestScope;
 use hellojohn_tasks::TaskContext;
 use tokio::sync::oneshot;
 use tokio::time::{sleep, timeout};
 
-use crate::user_store::UserStores;
+use crate::base::{ServiceBase, deref_to_base};
 use crate::{Code, Error, Result};
 
 /// How long an answer is given again.
@@ -51,17 +49,12 @@ pub struct FormClaim {
 /// The parts of a [`RepeatedForms`].
 #[derive(Debug)]
 pub struct RepeatedFormParts {
-    /// Tenants and clients.
-    pub plane: ControlPlane,
-    /// The user databases.
-    pub stores: UserStores,
+    pub base: ServiceBase,
     /// Tells whether a login with a password has room.
     pub hashes: Arc<HashPool>,
-    /// The clock.
-    pub clock: Arc<dyn Clock>,
-    /// Randomness.
-    pub rng: Arc<dyn Rng>,
 }
+
+deref_to_base!(RepeatedFormParts);
 
 /// Answers a form that is sent twice with the result of the first request. Cheap to clone.
 #[derive(Debug, Clone)]

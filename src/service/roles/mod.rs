@@ -16,11 +16,8 @@ mod user_roles;
 
 use std::sync::Arc;
 
-use hellojohn_cluster::ControlPlane;
 use hellojohn_control::{Slug, TenantEntry};
-use hellojohn_domain::runtime::clock::Clock;
 use hellojohn_domain::runtime::opaque_arc::OpaqueArc;
-use hellojohn_domain::runtime::rng::Rng;
 
 pub use self::membership_requests::RequestableGroup;
 pub use self::name_changes::NameChanges;
@@ -29,33 +26,25 @@ pub use self::role_expiry::AdditionTerms;
 pub(crate) use self::role_expiry::chosen_expiry;
 pub(crate) use self::user_roles::{MAX_ROLES, check_known_to_all};
 use crate::Result;
-use crate::access::AccessPolicy;
 use crate::accounts::AccountChanges;
 use crate::audit::Administrator;
+use crate::base::{ServiceBase, deref_to_base};
 use crate::delivery::MailWriter;
 use crate::tokens::TokenIssuer;
-use crate::user_store::UserStores;
 
 /// The parts of a [`RoleService`].
 #[derive(Debug)]
 pub struct RoleParts {
+    pub base: ServiceBase,
     /// Knows whether a stranger may hold an account.
     pub accounts: AccountChanges,
-    /// Decides who gets in.
-    pub access: AccessPolicy,
-    /// Tenants.
-    pub plane: ControlPlane,
-    /// The user databases.
-    pub stores: UserStores,
     /// Writes the mails about membership requests.
     pub mails: MailWriter,
     /// Knows which tenants have administrators.
     pub tokens: Arc<TokenIssuer>,
-    /// The clock.
-    pub clock: Arc<dyn Clock>,
-    /// Randomness.
-    pub rng: Arc<dyn Rng>,
 }
+
+deref_to_base!(RoleParts);
 
 /// The roles and groups of users, and the permissions of roles. Cheap to clone.
 #[derive(Debug, Clone)]

@@ -15,54 +15,45 @@ mod sso;
 
 use std::sync::Arc;
 
-use hellojohn_cluster::{ControlPlane, Sealing};
+use hellojohn_cluster::Sealing;
 use hellojohn_connectors::outbound::OutboundClient;
 use hellojohn_connectors::saml::SamlError;
 use hellojohn_connectors::saml::metadata::OwnMetadata;
 use hellojohn_control::documents::{SamlKey, SecretField, Tenant};
 use hellojohn_control::{Slug, TenantEntry};
 use hellojohn_crypto::x509::{CertifiedKey, PinnedCertificate};
-use hellojohn_domain::runtime::clock::Clock;
 use hellojohn_domain::runtime::opaque_arc::OpaqueArc;
-use hellojohn_domain::runtime::rng::{self, Rng};
+use hellojohn_domain::runtime::rng::{self};
 pub use provider::SamlReturn;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 pub use sso::{SsoOutcome, SsoTicket};
 
-use crate::access::AccessPolicy;
+use crate::base::{ServiceBase, deref_to_base};
 use crate::login::LoginService;
 use crate::sessions::Sessions;
 use crate::sources::providers::SocialLogins;
-use crate::user_store::UserStores;
 use crate::{Code, Error, Result};
 
 /// The parts of a [`SamlService`].
 #[derive(Debug)]
 pub struct SamlParts {
+    pub base: ServiceBase,
     /// Mails the verification that an application demands.
     pub login: LoginService,
-    /// Tenants and clients.
-    pub plane: ControlPlane,
-    /// The user databases.
-    pub stores: UserStores,
     /// The sessions of users.
     pub sessions: Sessions,
     /// Identity providers.
     pub social: Arc<SocialLogins>,
-    /// Decides who gets in.
-    pub access: AccessPolicy,
     /// Opens the tenants' SAML keys.
     pub sealing: Sealing,
     /// Fetches the metadata of others.
     pub outbound: OutboundClient,
     /// The installation's URL.
     pub public_url: String,
-    /// The clock.
-    pub clock: Arc<dyn Clock>,
-    /// Randomness.
-    pub rng: Arc<dyn Rng>,
 }
+
+deref_to_base!(SamlParts);
 
 /// The use cases of SAML. Cheap to clone.
 #[derive(Debug, Clone)]

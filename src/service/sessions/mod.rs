@@ -28,40 +28,31 @@ pub(crate) mod start;
 
 use std::sync::Arc;
 
-use hellojohn_cluster::ControlPlane;
-use hellojohn_domain::runtime::clock::Clock;
 use hellojohn_domain::runtime::opaque_arc::OpaqueArc;
-use hellojohn_domain::runtime::rng::Rng;
 
 pub use self::api_keys::offers_api_keys;
 pub use self::browser::{BrowserUser, NewBrowserSession};
 pub use self::logout::LogoutTokens;
 pub use self::refresh::{AuthenticatedRefresh, RefreshRequest};
 pub use self::start::NewSession;
-use crate::access::AccessPolicy;
+use crate::base::{ServiceBase, deref_to_base};
 use crate::settings::AccountSettings;
 use crate::tokens::TokenIssuer;
 use crate::tokens::authenticator::Authenticator;
-use crate::user_store::UserStores;
 
 /// The parts of [`Sessions`].
 #[derive(Debug)]
 pub struct SessionParts {
-    /// Tenants and clients.
-    pub plane: ControlPlane,
-    /// The user databases.
-    pub stores: UserStores,
-    /// Decides who gets in.
-    pub access: AccessPolicy,
+    pub base: ServiceBase,
     /// Issues tokens.
     pub tokens: Arc<TokenIssuer>,
     /// Reads access tokens.
     pub authenticator: Authenticator,
     /// The lifetimes of browser sessions, and the scopes that need no consent.
     pub settings: Arc<AccountSettings>,
-    pub clock: Arc<dyn Clock>,
-    pub rng: Arc<dyn Rng>,
 }
+
+deref_to_base!(SessionParts);
 
 /// Starts, continues and ends sessions. Cheap to clone.
 #[derive(Debug, Clone)]

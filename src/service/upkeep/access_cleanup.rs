@@ -73,8 +73,8 @@ impl UpkeepService {
         if orders.is_empty() {
             return Ok(());
         }
-        let place = self.place_of(&tenant)?;
-        self.start_changes(&place, &orders).await?;
-        self.work_off(&place, &tasks_of(&orders), Some(Duration::ZERO)).await.map(drop)
+        let place = self.bulk.place_of(&tenant)?;
+        self.bulk.start_changes(&place, &orders).await?;
+        self.bulk.work_off(&place, &tasks_of(&orders), Some(Duration::ZERO)).await.map(drop)
     }
 }

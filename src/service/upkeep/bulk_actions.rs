@@ -55,9 +55,9 @@ impl UpkeepService {
         let prepared = Box::pin(self.prepare_action(by, tenant, request, query)).await;
         let (change, users) = self.stores.audit_refusal(&event, prepared).await?;
         let entry = self.stores.tenant(tenant)?;
-        let deadline = began + if users.len() <= FEW_USERS { LONGEST } else { self.bulk_patience };
+        let deadline = began + if users.len() <= FEW_USERS { LONGEST } else { self.bulk.patience };
         if request.dry_run {
-            let step = BulkStep { services: self.find_user_services()?, by, entry: &entry, change: &change };
+            let step = BulkStep { services: &self.user_services, by, entry: &entry, change: &change };
             return Box::pin(self.preview_action(step, &users, deadline)).await;
         }
         let id = self.stores.random_id();
@@ -104,7 +104,7 @@ impl UpkeepService {
         let entry = self.stores.tenant(tenant)?;
         check_fields_apply(request)?;
         let change = self.read_change(by, tenant, request).await?;
-        let step = BulkStep { services: self.find_user_services()?, by, entry: &entry, change: &change };
+        let step = BulkStep { services: &self.user_services, by, entry: &entry, change: &change };
         if request.new_group {
             check_expiry(&self.plane.view(), "until", request.until, self.plane.now())?;
         } else {
@@ -154,7 +154,7 @@ impl UpkeepService {
             BulkActionName::Invite => BulkUserChange::Invite { client_id: request.client_id.clone() },
             BulkActionName::RemoveFromOrganization => {
                 let named = request.organization.as_ref().ok_or_else(|| missing_field("organization"))?;
-                let organizations = &self.find_user_services()?.organizations;
+                let organizations = &self.user_services.organizations;
                 let found = Box::pin(organizations.read_organization(by, tenant, named)).await?;
                 BulkUserChange::RemoveFromOrganization { id: found.id, slug: found.slug }
             }
@@ -170,7 +170,7 @@ impl UpkeepService {
     ) -> Result<Vec<UserId>> {
         // In the order of the last login, a user could move between two pages.
         let query = UserQuery { is_quick: false, order: None, ..query };
-        let (users, mut ids, mut after) = (&self.find_user_services()?.users, Vec::new(), None);
+        let (users, mut ids, mut after) = (&self.user_services.users, Vec::new(), None);
         loop {
             let page = Box::pin(users.search_users(by, tenant, &query, after.as_ref(), PAGE)).await?;
             ids.extend(page.found.iter().map(|found| found.user.id));
@@ -213,7 +213,7 @@ impl UpkeepService {
     }
 
     async fn work_action_until(&self, tenant: &Tenant, task: &BulkTask, deadline: Instant) -> Result<()> {
-        let place = self.place_of(tenant)?;
+        let place = self.bulk.place_of(tenant)?;
         while Instant::now() < deadline {
             let mut change = self.work_user_portion(&place, task).await?;
             if change.is_none() {

@@ -3,12 +3,13 @@
 //! The deciding fact is committed first, and the access decision refuses by it. A bulk change then brings the rows into line. A
 //! request that reopens its subject finishes the change first, so nothing revives.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::BoxFuture;
-use hellojohn_control::Slug;
 use hellojohn_control::documents::Tenant;
 use hellojohn_control::format::BULK_CHANGES_FORMAT;
+use hellojohn_control::{Slug, TenantEntry, View};
 use hellojohn_store::pg::upkeep::bulk_changes::{FULL_PORTION, StoredBulkChange};
 use hellojohn_store::pg::upkeep::bulk_tasks::BulkTask;
 use hellojohn_store::{Database, UnitOfWork};
@@ -16,17 +17,37 @@ use hellojohn_tasks::TaskContext;
 use tokio::time::Instant;
 use uuid::Uuid;
 
-use super::UpkeepService;
+use super::CATCH_UP;
 use super::bulk_stages::{BulkStage, count_rows, stages_left};
 use super::token_revocation::log_revocation;
+use crate::base::{ServiceBase, deref_to_base};
 use crate::events::has_events;
 use crate::request::bulk_work::BulkWork;
+use crate::request::waiting_reads::WaitingReads;
 use crate::{Code, Error, Result};
 
 /// How long a request works on many small changes. It must answer within half a minute.
 pub(super) const LONGEST: Duration = Duration::from_secs(20);
 /// A portion that takes longer is followed by a smaller one.
 pub(super) const SLOW_PORTION: Duration = Duration::from_secs(1);
+
+/// The [`BulkWorker::patience`] of a node.
+pub const BULK_PATIENCE: Duration = Duration::from_secs(5);
+
+/// Works the bulk changes that end sessions, tokens and roles. Cheap to clone.
+///
+/// `UpkeepService` works the task `ChangeUsers` itself. That task needs the services for organizations and users, which are
+/// built from this worker.
+#[derive(Debug, Clone)]
+pub struct BulkWorker {
+    pub base: ServiceBase,
+    /// Waits for the newest view.
+    pub waiting_reads: WaitingReads,
+    /// How long a request works on the bulk changes that it has started. One that needs their end works three times as long.
+    pub patience: Duration,
+}
+
+deref_to_base!(BulkWorker);
 
 /// The database that has a tenant's bulk changes. The tenant may be deleted.
 #[derive(Debug)]
@@ -85,7 +106,21 @@ fn describe_wait(change: &StoredBulkChange) -> String {
     )
 }
 
-impl UpkeepService {
+impl BulkWorker {
+    /// A view that is as new as the rows that were read before, at any node.
+    ///
+    /// # Errors
+    /// `no_leader`, `busy`.
+    pub(super) async fn newest_view(&self) -> Result<Arc<View>> {
+        self.waiting_reads.linearize(CATCH_UP).await?;
+        Ok(self.plane.view())
+    }
+
+    pub(super) async fn newest_entry(&self, slug: &Slug) -> Result<Arc<TenantEntry>> {
+        self.waiting_reads.linearize(CATCH_UP).await?;
+        self.stores.tenant(slug)
+    }
+
     pub(super) fn place_of(&self, tenant: &Tenant) -> Result<BulkPlace> {
         Ok(BulkPlace { database: self.stores.database(tenant)?, slug: tenant.slug.clone() })
     }
@@ -138,7 +173,7 @@ impl UpkeepService {
 
     /// How long a request works after its write. An older node would reopen the subject without finishing the change.
     pub(super) fn patience_after_write(&self) -> Option<Duration> {
-        (self.plane.view().format() >= BULK_CHANGES_FORMAT).then_some(self.bulk_patience)
+        (self.plane.view().format() >= BULK_CHANGES_FORMAT).then_some(self.patience)
     }
 
     /// Works portions until the changes are finished. Returns the one at which the `patience` has ended.
@@ -175,8 +210,11 @@ impl UpkeepService {
         task: &BulkTask,
         waits: bool,
     ) -> Result<Option<StoredBulkChange>> {
+        // It has no stages, so it would count as finished.
         if matches!(task, BulkTask::ChangeUsers { .. }) {
-            return self.work_user_portion(place, task).await;
+            return Err(Error::internal(
+                "an action on many users was given to the worker of other bulk changes",
+            ));
         }
         let mut work = self.begin_bulk(place, task.only_revokes()).await?;
         let Some(before) = work.bulk_changes().lock(task, waits).await? else { return Ok(None) };
@@ -239,7 +277,7 @@ impl UpkeepService {
     }
 }
 
-impl BulkWork for UpkeepService {
+impl BulkWork for BulkWorker {
     fn work_after_commit<'a>(
         &'a self,
         tenant: &'a Tenant,
@@ -260,7 +298,7 @@ impl BulkWork for UpkeepService {
     fn finish_changes<'a>(&'a self, tenant: &'a Tenant, tasks: &'a [BulkTask]) -> BoxFuture<'a, Result<()>> {
         Box::pin(async move {
             let place = self.place_of(tenant)?;
-            let Some(change) = self.work_off(&place, tasks, Some(self.bulk_patience * 3)).await? else {
+            let Some(change) = self.work_off(&place, tasks, Some(self.patience * 3)).await? else {
                 return Ok(());
             };
             let context = format!("{} of {} is still running", change.task.kind(), place.slug);

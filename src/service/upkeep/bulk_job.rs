@@ -56,7 +56,11 @@ impl UpkeepService {
                 }
                 let (place, task) =
                     (BulkPlace { database: database.clone(), slug: change.tenant }, change.task);
-                match Box::pin(self.work_portion(&place, &task, false)).await {
+                let worked = match task {
+                    BulkTask::ChangeUsers { .. } => self.work_user_portion(&place, &task).await,
+                    _ => Box::pin(self.bulk.work_portion(&place, &task, false)).await,
+                };
+                match worked {
                     Ok(worked) => has_worked |= worked.is_some(),
                     Err(error) => {
                         metrics::counter!("hellojohn_bulk_change_failures_total", "kind" => task.kind())

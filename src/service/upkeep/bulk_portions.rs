@@ -17,7 +17,7 @@ use tokio::time::Instant;
 
 use super::UpkeepService;
 use super::bulk_changes::{BulkPlace, SLOW_PORTION, report_portion};
-use super::bulk_steps::{BulkStep, BulkUserServices, is_refusal};
+use super::bulk_steps::{BulkStep, is_refusal};
 use crate::audit::Administrator;
 use crate::{AdminTask, Code, Error, Payload, Result};
 
@@ -25,10 +25,6 @@ use crate::{AdminTask, Code, Error, Payload, Result};
 const LONGEST_BREAK: Duration = Duration::from_hours(1);
 
 impl UpkeepService {
-    pub(super) fn find_user_services(&self) -> Result<&BulkUserServices> {
-        self.user_services.as_ref().ok_or_else(|| Error::internal("this upkeep service changes no users"))
-    }
-
     /// Returns the change as it is afterwards. `None` if it is not running, or another node has claimed it.
     ///
     /// It is boxed, so that the futures of all other bulk changes stay small.
@@ -39,7 +35,7 @@ impl UpkeepService {
     ) -> BoxFuture<'a, Result<Option<StoredBulkChange>>> {
         Box::pin(async move {
             let BulkTask::ChangeUsers { change, .. } = task else { return Ok(None) };
-            let mut work = self.begin_bulk(place, false).await?;
+            let mut work = self.bulk.begin_bulk(place, false).await?;
             let Some(ClaimedUsers { mut action, starter, users }) =
                 work.bulk_changes().claim_users(task).await?
             else {
@@ -51,7 +47,7 @@ impl UpkeepService {
             let changing = Box::pin(self.change_users(change, &starter, &users, &mut action));
             let worked = TaskContext::current().with_correlation_id(Arc::from(id)).enter(changing).await;
             // The users before a failure count too.
-            let mut work = self.begin_bulk(place, false).await?;
+            let mut work = self.bulk.begin_bulk(place, false).await?;
             if !work.bulk_changes().advance_action(&action, position).await? {
                 return Ok(None);
             }
@@ -82,7 +78,7 @@ impl UpkeepService {
                 return Ok(());
             }
         };
-        let step = BulkStep { services: self.find_user_services()?, by: &by, entry: &entry, change };
+        let step = BulkStep { services: &self.user_services, by: &by, entry: &entry, change };
         let began = Instant::now();
         for id in users {
             if let Some(reason) = Box::pin(step.take(&self.stores, *id)).await? {
@@ -114,7 +110,7 @@ impl UpkeepService {
         let mut checked = Box::pin(self.check_action(change, starter, stored)).await;
         if checked.as_ref().is_err_and(is_refusal) {
             // This node may not know the group or the client yet.
-            self.newest_view().await?;
+            self.bulk.newest_view().await?;
             checked = Box::pin(self.check_action(change, starter, stored)).await;
         }
         match checked {
@@ -136,7 +132,7 @@ impl UpkeepService {
             return Err(Error::new(Code::Forbidden).detail(why));
         }
         let entry = self.stores.tenant(&stored.tenant)?;
-        let step = BulkStep { services: self.find_user_services()?, by: &by, entry: &entry, change };
+        let step = BulkStep { services: &self.user_services, by: &by, entry: &entry, change };
         step.check_possible(self).await?;
         Ok((by, entry))
     }

@@ -16,7 +16,7 @@ use hellojohn_store::pg::upkeep::bulk_changes::StoredBulkChange;
 use hellojohn_store::pg::upkeep::bulk_tasks::BulkTask;
 use uuid::Uuid;
 
-use super::UpkeepService;
+use super::BulkWorker;
 use super::token_revocation::is_closed;
 use crate::organizations::take_mapped_roles;
 use crate::{Code, Error, Result};
@@ -139,7 +139,7 @@ pub(super) fn is_source_of_another(tenant: &Tenant, name: &str, organization: Or
     owner.is_some_and(|owner| owner.and_then(|id| OrganizationId::parse(id).ok()) != Some(organization))
 }
 
-impl UpkeepService {
+impl BulkWorker {
     /// Works one portion from the change's position. `None` if the deciding fact was undone, which ends the change.
     pub(super) async fn work_stage(
         &self,

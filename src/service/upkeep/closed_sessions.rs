@@ -15,10 +15,10 @@ use hellojohn_store::pg::sessions::live_clients::LiveSessions;
 use hellojohn_store::pg::sessions::live_logins::{AccountWithLinks, SessionOrigin};
 use uuid::Uuid;
 
-use super::UpkeepService;
 use super::bulk_changes::tasks_of;
 use super::bulk_stages::is_source_of_another;
 use super::deciding_fields::DecidingFields;
+use super::{BulkWorker, UpkeepService};
 use crate::access::{AccountFacts, BoundSource, check_tenant, has_sso_only_provider, without_access};
 use crate::request::bulk_work::{BulkWork as _, await_change};
 use crate::{Code, Error, Result};
@@ -99,8 +99,8 @@ impl UpkeepService {
                 await_change(&mut work, &order.task, order.rules, self.plane.now()).await?;
             }
             work.commit().await?;
-            self.finish_changes(&before.tenant, &tasks_of(&orders)).await?;
-            self.drop_closed_logins(before).await
+            self.bulk.finish_changes(&before.tenant, &tasks_of(&orders)).await?;
+            self.bulk.drop_closed_logins(before).await
         };
         Box::pin(ended).await.map_err(|error: Error| {
             if error.code() == Code::Busy {
@@ -121,7 +121,7 @@ impl UpkeepService {
                     let subject = id.to_string();
                     let tasks =
                         self.stores.read(before).await?.bulk_changes().running_tasks(&subject).await?;
-                    self.finish_changes(before, &tasks).await?;
+                    self.bulk.finish_changes(before, &tasks).await?;
                 }
             }
         }
@@ -176,7 +176,9 @@ impl UpkeepService {
             || opens_for(only)
             || only.is_none() && after.clients.keys().any(|name| opens_for(Some(name)))
     }
+}
 
+impl BulkWorker {
     /// Those of the sessions whose login method is closed to them, and the tokens of users whom their client does not allow.
     pub(super) async fn refused_among(
         &self,

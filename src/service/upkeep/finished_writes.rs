@@ -49,9 +49,9 @@ impl UpkeepService {
             let place = if tasks.contains(&BulkTask::CloseTenant) {
                 Box::pin(self.note_closed_tenant(tenant, false)).await?
             } else {
-                self.place_of(tenant)?
+                self.bulk.place_of(tenant)?
             };
-            let mut work = self.begin_bulk(&place, only_revokes).await?;
+            let mut work = self.bulk.begin_bulk(&place, only_revokes).await?;
             // What was checked before the opening needs no check after it.
             for BulkOrder { task, rules } in &opened {
                 work.bulk_changes().label(task, [*rules, new.rules_of(task)], false).await?;
@@ -77,7 +77,7 @@ impl UpkeepService {
     async fn close_deleted_tenant(&self, tenant: &Tenant) -> Result<bool> {
         let start = async {
             let place = self.note_closed_tenant(tenant, true).await?;
-            let mut work = self.begin_bulk(&place, true).await?;
+            let mut work = self.bulk.begin_bulk(&place, true).await?;
             // Most changes need the tenant's document, and this one covers the others.
             work.bulk_changes().abandon().await?;
             work.bulk_changes().start(&BulkTask::CloseTenant, 0, self.plane.now()).await?;
@@ -85,10 +85,11 @@ impl UpkeepService {
             Result::Ok(place)
         };
         let place = start_in_time(Box::pin(start)).await?;
-        let left = self.work_off(&place, &[BulkTask::CloseTenant], self.patience_after_write()).await?;
+        let left =
+            self.bulk.work_off(&place, &[BulkTask::CloseTenant], self.bulk.patience_after_write()).await?;
         if left.is_some() && tenant.settings.user_store.is_some() {
             // No job can continue it, because the DSN went with the tenant.
-            let mut work = self.begin_bulk(&place, true).await?;
+            let mut work = self.bulk.begin_bulk(&place, true).await?;
             work.bulk_changes().abandon().await?;
             work.commit().await?;
         }
@@ -102,12 +103,12 @@ impl UpkeepService {
         tasks: &[BulkTask],
     ) -> Result<bool> {
         let place = start_in_time(start).await?;
-        Ok(self.work_off(&place, tasks, self.patience_after_write()).await?.is_none())
+        Ok(self.bulk.work_off(&place, tasks, self.bulk.patience_after_write()).await?.is_none())
     }
 
     /// If the tenant is `deleted`, its database records that.
     async fn note_closed_tenant(&self, tenant: &Tenant, deleted: bool) -> Result<BulkPlace> {
-        let place = self.place_of(tenant)?;
+        let place = self.bulk.place_of(tenant)?;
         // The pool of a deleted tenant is closed; this handle keeps it for the last statement.
         self.stores.pools().forget(&tenant.slug);
         // Noted even if nobody used the tenant yet, so that a later tenant of this name knows whose rows these are.

@@ -35,8 +35,8 @@ impl UpkeepService {
                 {
                     is_done = false;
                 } else {
-                    let place = self.place_of(&tenant)?;
-                    Box::pin(self.catch_up(&place, BulkTask::EmptyGroup { name })).await?;
+                    let place = self.bulk.place_of(&tenant)?;
+                    Box::pin(self.bulk.catch_up(&place, BulkTask::EmptyGroup { name })).await?;
                 }
             }
             if is_done {

@@ -38,50 +38,39 @@ use std::ops::Deref;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use hellojohn_cluster::ControlPlane;
-use hellojohn_control::{Slug, TenantEntry, View};
+use hellojohn_control::{Slug, View};
 use hellojohn_domain::runtime::opaque_arc::OpaqueArc;
 use hellojohn_store::Database;
 
 use self::access_cleanup::CleanedTenants;
 pub use self::audit_copy::AuditCopy;
+pub use self::bulk_changes::{BULK_PATIENCE, BulkWorker};
 pub use self::bulk_steps::BulkUserServices;
 pub(crate) use self::closed_sessions::touches_login_methods;
 pub use self::token_revocation::{DeletedDocument, TokenCleanup};
-use crate::access::AccessPolicy;
-use crate::request::waiting_reads::WaitingReads;
-use crate::user_store::UserStores;
+use crate::base::{ServiceBase, deref_to_base};
 use crate::user_store::visits::run_on_each;
 use crate::{Error, Result};
 
 /// How long a clean-up waits until this node's view is as new as the rows it has read.
 const CATCH_UP: Duration = Duration::from_secs(2);
 
-/// The [`UpkeepParts::bulk_patience`] of a node.
-pub const BULK_PATIENCE: Duration = Duration::from_secs(5);
-
 /// What a [`UpkeepService`] is built from.
 #[derive(Debug, Clone)]
 pub struct UpkeepParts {
-    /// The control plane, for reads.
-    pub plane: ControlPlane,
-    /// Waits for the newest view.
-    pub waiting_reads: WaitingReads,
-    /// The user databases.
-    pub stores: UserStores,
-    /// Decides about access.
-    pub access: AccessPolicy,
+    pub base: ServiceBase,
+    pub bulk: BulkWorker,
     /// How long a rotated refresh token may be presented again.
     pub refresh_overlap: Duration,
     /// How long security events are kept in the databases (`AUDIT_RETENTION`); `None` keeps them forever.
     pub event_retention: Option<Duration>,
     /// `Retry-After` of a clean-up that needs the leader.
     pub retry_after: Duration,
-    /// How long a request works on the bulk changes that it has started. One that needs their end works three times as long.
-    pub bulk_patience: Duration,
-    /// For actions on many users. `None` in the service that organizations use, because these services are built from it.
-    pub user_services: Option<BulkUserServices>,
+    /// For actions on many users.
+    pub user_services: BulkUserServices,
 }
+
+deref_to_base!(UpkeepParts);
 
 /// Sweeps and cleans up the user databases. Cheap to clone.
 #[derive(Debug, Clone)]
@@ -134,20 +123,6 @@ impl UpkeepService {
         });
         let (global, own) = futures::join!(global, own);
         global.and(own)
-    }
-
-    /// As [`Self::leading_view`], at any node.
-    ///
-    /// # Errors
-    /// `no_leader`, `busy`.
-    async fn newest_view(&self) -> Result<Arc<View>> {
-        self.waiting_reads.linearize(CATCH_UP).await?;
-        Ok(self.plane.view())
-    }
-
-    async fn newest_entry(&self, slug: &Slug) -> Result<Arc<TenantEntry>> {
-        self.waiting_reads.linearize(CATCH_UP).await?;
-        self.stores.tenant(slug)
     }
 
     /// A view that is as new as the rows that were read before.

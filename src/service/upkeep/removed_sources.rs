@@ -98,7 +98,7 @@ impl UpkeepService {
         source: &str,
         organization: Option<OrganizationId>,
     ) -> Result<()> {
-        let place = self.place_of(tenant)?;
-        self.catch_up(&place, BulkTask::RemoveSource { source: source.to_owned(), organization }).await
+        let place = self.bulk.place_of(tenant)?;
+        self.bulk.catch_up(&place, BulkTask::RemoveSource { source: source.to_owned(), organization }).await
     }
 }

@@ -103,7 +103,7 @@ impl UpkeepService {
             let view = self.leading_view().await?;
             for pair in &live {
                 let Some((slug, task)) = task_for_orphans(&view, pair, only) else { continue };
-                Box::pin(self.catch_up(&BulkPlace { database: database.clone(), slug }, task)).await?;
+                Box::pin(self.bulk.catch_up(&BulkPlace { database: database.clone(), slug }, task)).await?;
             }
             after = Some(last);
         }

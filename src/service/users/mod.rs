@@ -40,24 +40,22 @@ use std::sync::Arc;
 
 pub use allowed_user_search::{AllowedUserOrder, AllowedUserQuery};
 pub use consents::{ConsentKey, ConsentSearch};
-use hellojohn_cluster::{ControlPlane, Sealing};
+use hellojohn_cluster::Sealing;
 use hellojohn_control::{ClientId, Slug, TenantEntry};
 use hellojohn_crypto::hash_pool::HashPool;
 use hellojohn_crypto::subject_key::SubjectHasher;
 use hellojohn_domain::accounts::login_name::LoginName;
 use hellojohn_domain::accounts::user::{User, UserId};
-use hellojohn_domain::runtime::clock::Clock;
 use hellojohn_domain::runtime::opaque_arc::OpaqueArc;
-use hellojohn_domain::runtime::rng::Rng;
 pub use import::access::ImportedAccess;
 pub use import::{ImportLine, ImportedLine, SubmittedLine, UserImport};
 pub use links::LinkId;
 pub use passkeys::PasskeyId;
 
-use crate::access::AccessPolicy;
 use crate::accounts::AccountChanges;
 use crate::accounts::lookup::{find_user, lock_user};
 use crate::audit::{AdminAction, AdminEvent, Administrator};
+use crate::base::{ServiceBase, deref_to_base};
 use crate::delivery::MailWriter;
 use crate::factors::SecondFactors;
 use crate::login::LoginService;
@@ -67,12 +65,12 @@ use crate::request::implied_tenant::{client_with_uuid, implied_tenant};
 use crate::settings::AccountSettings;
 use crate::sources::linker::AccountLinker;
 use crate::tokens::TokenIssuer;
-use crate::user_store::UserStores;
 use crate::{Code, Error, Principal, Result};
 
 /// The parts of a [`UserService`].
 #[derive(Debug)]
 pub struct UserServiceParts {
+    pub base: ServiceBase,
     pub accounts: AccountChanges,
     /// Mails notices.
     pub login: LoginService,
@@ -86,12 +84,6 @@ pub struct UserServiceParts {
     pub sealing: Sealing,
     /// Hashes the keys under which invitations are counted.
     pub hasher: SubjectHasher,
-    /// Decides who gets in.
-    pub access: AccessPolicy,
-    /// Tenants.
-    pub plane: ControlPlane,
-    /// The user databases.
-    pub stores: UserStores,
     /// Reads the picture of a user whose data is exported.
     pub pictures: PictureService,
     /// Writes invitations.
@@ -102,11 +94,9 @@ pub struct UserServiceParts {
     pub tokens: Arc<TokenIssuer>,
     /// Rules for passwords.
     pub settings: Arc<AccountSettings>,
-    /// The clock.
-    pub clock: Arc<dyn Clock>,
-    /// Randomness.
-    pub rng: Arc<dyn Rng>,
 }
+
+deref_to_base!(UserServiceParts);
 
 /// What administrators do with the accounts of a tenant. Cheap to clone.
 #[derive(Debug, Clone)]

@@ -13,6 +13,7 @@ const ORDER: &[&str] = &[
     "settings",
     "user_store",
     "access",
+    "base",
     "request",
     "audit",
     "health",

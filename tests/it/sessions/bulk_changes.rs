@@ -5,7 +5,7 @@ use std::time::Duration;
 use hellojohn_control::ClientId;
 use hellojohn_control::documents::ClientPatch;
 use hellojohn_service::control_plane::{ControlPlaneParts, ControlPlaneService};
-use hellojohn_service::upkeep::{UpkeepParts, UpkeepService};
+use hellojohn_service::upkeep::{BulkWorker, UpkeepParts, UpkeepService};
 use hellojohn_service::{Code, Error};
 use serde_json::{Value, json};
 
@@ -37,7 +37,7 @@ pub(crate) async fn multiply_sessions(world: &World) {
 pub(crate) fn impatient_control_plane(world: &World) -> ControlPlaneService {
     let parts = ControlPlaneParts::clone(&world.state.control_plane);
     let upkeep = UpkeepService::new(UpkeepParts {
-        bulk_patience: Duration::ZERO,
+        bulk: BulkWorker { patience: Duration::ZERO, ..parts.upkeep.bulk.clone() },
         ..UpkeepParts::clone(&parts.upkeep)
     });
     ControlPlaneService::new(ControlPlaneParts { upkeep, ..parts })

@@ -9,14 +9,13 @@ mod profile;
 
 use std::sync::Arc;
 
-use hellojohn_cluster::{ControlPlane, Sealing};
+use hellojohn_cluster::Sealing;
 use hellojohn_control::documents::{ScimSource, SecretField, SourceKind};
 use hellojohn_control::{Slug, TenantEntry};
 use hellojohn_crypto::subject_key::SubjectHasher;
 use hellojohn_domain::accounts::email::Email;
-use hellojohn_domain::runtime::clock::Clock;
 use hellojohn_domain::runtime::opaque_arc::OpaqueArc;
-use hellojohn_domain::runtime::rng::{self, Rng};
+use hellojohn_domain::runtime::rng::{self};
 use hellojohn_domain::sources::scim::mapping::keep_custom_attributes;
 use hellojohn_domain::sources::scim::patch::patched;
 use hellojohn_domain::sources::scim::path::parse_filter;
@@ -29,13 +28,13 @@ use serde_json::Value;
 use uuid::Uuid;
 
 use self::group_members::patch_group;
-use crate::access::{AccessPolicy, BoundSource, check_tenant};
+use crate::access::{BoundSource, check_tenant};
 use crate::accounts::AccountChanges;
 use crate::audit::{AdminAction, AdminEvent, Administrator, Requester};
+use crate::base::{ServiceBase, deref_to_base};
 use crate::request::long_work::parse_message;
 use crate::sources::linker::AccountLinker;
 use crate::sources::mapped_attributes::log_left_out;
-use crate::user_store::UserStores;
 use crate::{Code, Error, Result};
 
 /// Most bytes of a resource without its members.
@@ -107,25 +106,18 @@ impl ScimCaller {
 /// The parts of a [`ScimService`].
 #[derive(Debug)]
 pub struct ScimParts {
+    pub base: ServiceBase,
     /// Changes email addresses.
     pub accounts: AccountChanges,
     /// Links accounts to SCIM sources.
     pub linker: AccountLinker,
-    /// Knows which accounts an organization's source reaches.
-    pub access: AccessPolicy,
-    /// Tenants.
-    pub plane: ControlPlane,
-    /// The user databases.
-    pub stores: UserStores,
     /// Opens the tokens of SCIM sources.
     pub sealing: Sealing,
     /// Hashes the tenant that owns a database into the name of its job.
     pub hasher: SubjectHasher,
-    /// The clock.
-    pub clock: Arc<dyn Clock>,
-    /// Randomness.
-    pub rng: Arc<dyn Rng>,
 }
+
+deref_to_base!(ScimParts);
 
 /// Serves the requests of SCIM sources. Cheap to clone.
 #[derive(Debug, Clone)]

@@ -4,8 +4,9 @@ use std::sync::Arc;
 
 use hellojohn_control::documents::ClientPatch;
 use hellojohn_control::{ClientId, Slug};
+use hellojohn_service::ServiceBase;
 use hellojohn_service::control_plane::{ControlPlaneParts, ControlPlaneService};
-use hellojohn_service::upkeep::{TokenCleanup, UpkeepParts, UpkeepService};
+use hellojohn_service::upkeep::{BulkWorker, TokenCleanup, UpkeepParts, UpkeepService};
 use hellojohn_service::user_store::UserStores;
 use hellojohn_store::pg::sessions::live_clients::LiveSessions;
 use hellojohn_store::{Dsn, PoolSettings, Pools};
@@ -22,8 +23,9 @@ fn with_unreachable_stores(node: &TestNode) -> ControlPlaneService {
     let dsn = Dsn::parse("postgres://nobody@localhost/none?host=/nonexistent").unwrap();
     let pools = Pools::new(PoolSettings::default(), Some(&dsn));
     let stores = UserStores::new(parts.plane.clone(), Arc::new(pools), parts.sealing.clone());
-    let upkeep =
-        UpkeepService::new(UpkeepParts { stores: stores.clone(), ..UpkeepParts::clone(&parts.upkeep) });
+    let base = ServiceBase { stores: stores.clone(), ..parts.upkeep.base.clone() };
+    let bulk = BulkWorker { base: base.clone(), ..parts.upkeep.bulk.clone() };
+    let upkeep = UpkeepService::new(UpkeepParts { base, bulk, ..UpkeepParts::clone(&parts.upkeep) });
     ControlPlaneService::new(ControlPlaneParts { upkeep, stores, ..parts })
 }
 
