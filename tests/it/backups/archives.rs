@@ -144,6 +144,11 @@ async fn an_archive_of_69e3a278_is_restored_whole_and_for_one_tenant() {
     Box::pin(restore_released_archive(include_bytes!("../testdata/69e3a278/one-user.backup"))).await;
 }
 
+#[tokio::test(flavor = "multi_thread")]
+async fn an_archive_of_bed00a9d_is_restored_whole_and_for_one_tenant() {
+    Box::pin(restore_released_archive(include_bytes!("../testdata/bed00a9d/one-user.backup"))).await;
+}
+
 async fn restore_released_archive(released: &[u8]) {
     let ((world, mut host), empty) = (OperatorHost::start(&[]).await, TestDb::empty().await);
     // A tenant of version 0.3 signs with RS256. A world has that key only after the leader's job has run.
