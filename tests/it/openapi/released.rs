@@ -6,10 +6,11 @@ use serde_json::Value;
 
 use super::description::DESCRIBED;
 
-/// `/openapi.json` of 7ca35b4c and of 69e3a278.
-pub(crate) const RELEASED_DESCRIPTIONS: [&str; 2] = [
+/// `/openapi.json` of 7ca35b4c, 69e3a278 and bed00a9d.
+pub(crate) const RELEASED_DESCRIPTIONS: [&str; 3] = [
     concat!(env!("CARGO_MANIFEST_DIR"), "/tests/it/openapi/openapi-0.2.0.json"),
     concat!(env!("CARGO_MANIFEST_DIR"), "/tests/it/openapi/openapi-0.3.0.json"),
+    concat!(env!("CARGO_MANIFEST_DIR"), "/tests/it/openapi/openapi-0.4.0.json"),
 ];
 
 fn entries(object: &Value) -> impl Iterator<Item = (&String, &Value)> {
