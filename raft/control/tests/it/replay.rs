@@ -125,3 +125,9 @@ fn a_log_of_format_7_leads_to_the_state_that_it_led_to() {
     let (format, refusals) = replay(include_str!("../../testdata/log-69e3a278.jsonl"), as_of_format_7);
     assert_eq!((format, refusals.len()), (7, 9), "{refusals:?}");
 }
+
+#[test]
+fn a_log_of_format_8_leads_to_the_state_that_it_led_to() {
+    let (format, refusals) = replay(include_str!("../../testdata/log-bed00a9d.jsonl"), str::to_owned);
+    assert_eq!((format, refusals.len()), (8, 17), "{refusals:?}");
+}
