@@ -6,6 +6,7 @@ use arc_swap::ArcSwap;
 use hellojohn_config::value::pem::Pem;
 use hellojohn_config::{Config, Secret};
 use rustls::client::danger::HandshakeSignatureValid;
+use rustls::crypto::aws_lc_rs::default_provider;
 use rustls::pki_types::pem::PemObject as _;
 use rustls::pki_types::{CertificateDer, UnixTime};
 use rustls::server::WebPkiClientVerifier;
@@ -79,7 +80,9 @@ fn verifier_of(authorities: Option<&Secret>) -> Result<Arc<dyn ClientCertVerifie
     for certificate in CertificateDer::pem_slice_iter(authorities.expose_bytes()) {
         roots.add(certificate.map_err(|_| TlsError::ClientCa)?).map_err(|_| TlsError::ClientCa)?;
     }
-    WebPkiClientVerifier::builder(Arc::new(roots)).build().map_err(|_| TlsError::ClientCa)
+    WebPkiClientVerifier::builder_with_provider(Arc::new(roots), default_provider().into())
+        .build()
+        .map_err(|_| TlsError::ClientCa)
 }
 
 /// rustls fixes a listener's verifier at its start. This one asks the verifier of the newest CAs.

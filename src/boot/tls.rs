@@ -6,6 +6,7 @@ use arc_swap::ArcSwap;
 use hellojohn_config::{Config, Secret};
 use rustls::ServerConfig;
 use rustls::crypto::CryptoProvider;
+use rustls::crypto::aws_lc_rs::default_provider;
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use rustls::server::danger::ClientCertVerifier;
@@ -75,7 +76,9 @@ impl ServerTls {
         verifier: Arc<dyn ClientCertVerifier>,
     ) -> Result<Self, TlsError> {
         let is_mutual = verifier.offer_client_auth();
-        let builder = ServerConfig::builder();
+        let builder = ServerConfig::builder_with_provider(default_provider().into())
+            .with_safe_default_protocol_versions()
+            .map_err(|error| TlsError::Pair(prefix, error))?;
         let current = Arc::new(Current(ArcSwap::from_pointee(certified(
             prefix,
             builder.crypto_provider(),

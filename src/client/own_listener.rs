@@ -6,6 +6,7 @@
 use std::sync::Arc;
 
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
+use rustls::crypto::aws_lc_rs::default_provider;
 use rustls::crypto::{CryptoProvider, verify_tls12_signature, verify_tls13_signature};
 use rustls::pki_types::pem::PemObject as _;
 use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
@@ -17,7 +18,9 @@ use rustls::{CertificateError, ClientConfig, DigitallySignedStruct, Error, Signa
 /// The text has no certificate.
 pub(super) fn tls_config(chain: &str) -> Result<ClientConfig, String> {
     let certificate = CertificateDer::from_pem_slice(chain.as_bytes()).map_err(|error| error.to_string())?;
-    let config = ClientConfig::builder();
+    let config = ClientConfig::builder_with_provider(default_provider().into())
+        .with_safe_default_protocol_versions()
+        .map_err(|error| error.to_string())?;
     let verifier = OnlyCertificate { certificate, provider: Arc::clone(config.crypto_provider()) };
     Ok(config.dangerous().with_custom_certificate_verifier(Arc::new(verifier)).with_no_client_auth())
 }

@@ -18,6 +18,7 @@ use rcgen::{
     BasicConstraints, CertificateParams, DistinguishedName, DnType, ExtendedKeyUsagePurpose, IsCa, Issuer,
     KeyPair, KeyUsagePurpose,
 };
+use rustls::crypto::aws_lc_rs::default_provider;
 use rustls::pki_types::pem::PemObject as _;
 use rustls::pki_types::{CertificateDer, DnsName, PrivateKeyDer};
 use rustls::sign::CertifiedKey;
@@ -196,7 +197,7 @@ fn existing_ca(dir: &Path) -> Result<Option<Issuer<'static, KeyPair>>, Certifica
         .map_err(|error| refused(format!("{CA_CERT} is not a certificate ({error})")))?;
     let secret = PrivateKeyDer::from_pem_slice(key.as_bytes())
         .map_err(|error| refused(format!("{CA_KEY} is not a private key ({error})")))?;
-    CertifiedKey::from_der(vec![der.clone()], secret, rustls::ClientConfig::builder().crypto_provider())
+    CertifiedKey::from_der(vec![der.clone()], secret, &default_provider())
         .map_err(|error| refused(format!("{CA_KEY} is not the key of {CA_CERT} ({error})")))?;
     let pair = KeyPair::from_pem(&key).map_err(|error| refused(format!("{CA_KEY}: {error}")))?;
     let issuer =

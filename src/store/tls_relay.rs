@@ -13,6 +13,7 @@ use hellojohn_config::value::dsn_parts::{DsnParts, SSL_CERT, SSL_ROOT_CERT, SslM
 use hellojohn_domain::runtime::rng::{self, OsRng};
 use rustls::client::WebPkiServerVerifier;
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
+use rustls::crypto::aws_lc_rs::default_provider;
 use rustls::pki_types::pem::PemObject as _;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName, UnixTime};
 use rustls::{CertificateError, ClientConfig, DigitallySignedStruct, RootCertStore, SignatureScheme};
@@ -86,11 +87,15 @@ fn client_config(parts: &DsnParts) -> Result<ClientConfig, BoxDynError> {
             _ => key = Some(PrivateKeyDer::from_pem_slice(bytes)?),
         }
     }
-    let builder = ClientConfig::builder();
+    let builder = ClientConfig::builder_with_provider(default_provider().into())
+        .with_safe_default_protocol_versions()?;
     let builder = if parts.ssl_mode == SslMode::VerifyFull {
         builder.with_root_certificates(roots)
     } else {
-        let verifier = AnyServerName(WebPkiServerVerifier::builder(Arc::new(roots)).build()?);
+        let verifier = AnyServerName(
+            WebPkiServerVerifier::builder_with_provider(Arc::new(roots), default_provider().into())
+                .build()?,
+        );
         builder.dangerous().with_custom_certificate_verifier(Arc::new(verifier))
     };
     match key {

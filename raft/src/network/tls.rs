@@ -12,6 +12,7 @@ use arc_swap::ArcSwap;
 use hellojohn_control::Timestamp;
 use rustls::client::{Resumption, WebPkiServerVerifier};
 use rustls::crypto::CryptoProvider;
+use rustls::crypto::aws_lc_rs::default_provider;
 use rustls::pki_types::pem::PemObject as _;
 use rustls::pki_types::{CertificateDer, DnsName, PrivateKeyDer, ServerName, UnixTime};
 use rustls::server::{NoServerSessionStorage, WebPkiClientVerifier};
@@ -125,7 +126,7 @@ impl TlsMaterial {
             .ok_or_else(|| PeerTlsError::Certificate("no certificate in it".to_owned()))?;
         let Authorities { roots, expired: expired_authorities, .. } = authorities;
 
-        let provider = Arc::clone(rustls::ClientConfig::builder().crypto_provider());
+        let provider = Arc::new(default_provider());
         let key = PrivateKeyDer::from_pem_slice(key_pem).map_err(|error| {
             PeerTlsError::Key(format!("no private key could be read from the PEM ({error})"))
         })?;

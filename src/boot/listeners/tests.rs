@@ -8,6 +8,7 @@ use axum::{Extension, Router};
 use hellojohn_config::Secret;
 use hellojohn_config::value::net::Host;
 use hellojohn_http::server::edge::Connection;
+use rustls::crypto::aws_lc_rs::default_provider;
 use rustls::pki_types::ServerName;
 use rustls::{ClientConfig, RootCertStore};
 use tokio::io::{AsyncRead, AsyncReadExt as _, AsyncWriteExt as _};
@@ -291,7 +292,11 @@ fn certificate() -> (Arc<rustls::ServerConfig>, TlsConnector) {
     let (cert, key) = (Secret::new(made.cert.pem()), Secret::new(made.signing_key.serialize_pem()));
     let mut roots = RootCertStore::empty();
     roots.add(made.cert.der().clone()).unwrap();
-    let client = ClientConfig::builder().with_root_certificates(roots).with_no_client_auth();
+    let client = ClientConfig::builder_with_provider(default_provider().into())
+        .with_safe_default_protocol_versions()
+        .unwrap()
+        .with_root_certificates(roots)
+        .with_no_client_auth();
     (ServerTls::new(&cert, &key).unwrap().config(), TlsConnector::from(Arc::new(client)))
 }
 

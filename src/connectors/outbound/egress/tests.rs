@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use hellojohn_config::value::egress::DirectTarget;
 use hellojohn_config::{Config, Inputs};
+use rustls::crypto::aws_lc_rs::default_provider;
 use rustls::pki_types::{CertificateDer, PrivatePkcs8KeyDer};
 use rustls::{ClientConfig, RootCertStore, ServerConfig};
 use tempfile::TempDir;
@@ -60,8 +61,11 @@ impl TlsOrigin {
         let made = rcgen::generate_simple_self_signed([certified_name.to_owned()]).unwrap();
         let certificate = made.cert.der().clone();
         let key = PrivatePkcs8KeyDer::from(made.signing_key.serialize_der()).into();
-        let tls =
-            ServerConfig::builder().with_no_client_auth().with_single_cert(vec![certificate.clone()], key);
+        let tls = ServerConfig::builder_with_provider(default_provider().into())
+            .with_safe_default_protocol_versions()
+            .unwrap()
+            .with_no_client_auth()
+            .with_single_cert(vec![certificate.clone()], key);
         let acceptor = TlsAcceptor::from(Arc::new(tls.unwrap()));
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let port = listener.local_addr().unwrap().port();
@@ -100,7 +104,11 @@ impl TlsOrigin {
     fn client(&self, config: &Config, direct: &[&str]) -> OutboundClient {
         let mut roots = RootCertStore::empty();
         roots.add(self.certificate.clone()).unwrap();
-        let tls = ClientConfig::builder().with_root_certificates(roots).with_no_client_auth();
+        let tls = ClientConfig::builder_with_provider(default_provider().into())
+            .with_safe_default_protocol_versions()
+            .unwrap()
+            .with_root_certificates(roots)
+            .with_no_client_auth();
         let tunnels = TunnelClient { proxy: egress(config, direct).proxy.unwrap(), tls: Ok(Arc::new(tls)) };
         let mut outbound = OutboundClient::configured(config);
         assert!(outbound.tunnels.replace(Arc::new(tunnels)).is_some());

@@ -7,6 +7,7 @@ use std::sync::Arc;
 use hellojohn_domain::values::pem_blocks::pem_blocks;
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
 use rustls::client::{WebPkiServerVerifier, verify_server_name};
+use rustls::crypto::aws_lc_rs::default_provider;
 use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 use rustls::server::ParsedCertificate;
 use rustls::{CertificateError, DigitallySignedStruct, Error, SignatureScheme};
@@ -22,7 +23,12 @@ pub(super) struct DirectoryCertificates {
 impl DirectoryCertificates {
     /// `None` unless all certificates of `ca` can be read.
     pub(super) fn parse(ca: &str) -> Option<Self> {
-        let chains = WebPkiServerVerifier::builder(Arc::new(trusted_roots(ca)?)).build().ok()?;
+        let chains = WebPkiServerVerifier::builder_with_provider(
+            Arc::new(trusted_roots(ca)?),
+            default_provider().into(),
+        )
+        .build()
+        .ok()?;
         Some(Self { pinned: pem_blocks(ca)?.into_iter().map(CertificateDer::from).collect(), chains })
     }
 }

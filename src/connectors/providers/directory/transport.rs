@@ -7,6 +7,7 @@ use std::sync::{Arc, LazyLock};
 use futures::FutureExt as _;
 use hellojohn_config::value::net::Network;
 use hellojohn_domain::values::pem_blocks::pem_blocks;
+use rustls::crypto::aws_lc_rs::default_provider;
 use rustls::pki_types::{CertificateDer, ServerName};
 use rustls::{ClientConfig, RootCertStore};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _, BufReader};
@@ -110,7 +111,9 @@ fn connector(access: &DirectoryAccess) -> DirectoryResult<TlsConnector> {
         roots.add_parsable_certificates(rustls_native_certs::load_native_certs().certs);
         Arc::new(roots)
     });
-    let tls = ClientConfig::builder();
+    let tls = ClientConfig::builder_with_provider(default_provider().into())
+        .with_safe_default_protocol_versions()
+        .map_err(|_| unusable("no version of TLS is available"))?;
     let tls = match &access.settings.ca {
         Some(ca) => {
             let verifier =

@@ -8,6 +8,7 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
+use rustls::crypto::aws_lc_rs::default_provider;
 use rustls::pki_types::pem::PemObject as _;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName};
 use rustls::{ClientConfig, RootCertStore, ServerConfig};
@@ -64,12 +65,16 @@ fn ends(link: &RaftLink, certificates: &Path) -> Result<TlsEnds, String> {
     roots.add(ca).map_err(|error| failed("ca.pem", error.to_string()))?;
     // Towards the dialling node this is the dialled one, and the other way round.
     let (chain, key) = read(node(link.to))?;
-    let mut near = ServerConfig::builder()
+    let mut near = ServerConfig::builder_with_provider(default_provider().into())
+        .with_safe_default_protocol_versions()
+        .map_err(|error| error.to_string())?
         .with_no_client_auth()
         .with_single_cert(chain, key)
         .map_err(|error| failed(&node(link.to), error.to_string()))?;
     let (chain, key) = read(node(link.from))?;
-    let mut far = ClientConfig::builder()
+    let mut far = ClientConfig::builder_with_provider(default_provider().into())
+        .with_safe_default_protocol_versions()
+        .map_err(|error| error.to_string())?
         .with_root_certificates(roots)
         .with_client_auth_cert(chain, key)
         .map_err(|error| failed(&node(link.from), error.to_string()))?;
