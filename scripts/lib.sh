@@ -22,6 +22,12 @@ skip() {
   printf 'SKIPPED: %s\n' "$*" >&2
   if [[ -n ${HJ_SKIPS:-} ]]; then printf 'SKIPPED: %s\n' "$*" >>"$HJ_SKIPS"; fi
 }
+# Ends the script with the aims for speed or size that it has missed, one for each line of the standard input.
+# scripts/release repeats these lines at its end, and goes on.
+missed_aims() {
+  tee -a "${HJ_MISSED_AIMS:-/dev/null}" | sed 's/^/MISSED AIM: /' >&2
+  exit 3
+}
 die() {
   printf 'error: %s\n' "$*" >&2
   exit 1

@@ -56,5 +56,5 @@ print_left_out() {
     others=$(areas_of "$tier" | grep -vxFf <(printf '%s\n' "$@") | xargs) || continue
     if [[ $tier == short ]]; then say "left to plain scripts/test: $others"; else say "left to scripts/test --$tier: $others"; fi
   done
-  say "left to scripts/release: benchmarks with their bounds, all drills, fuzzing and installs"
+  say "left to scripts/release: benchmarks with their aims, all drills, fuzzing and installs"
 }

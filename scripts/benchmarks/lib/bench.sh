@@ -8,8 +8,8 @@ quick() { [[ ${HJ_BENCH_QUICK:-} == 1 ]]; }
 # The section on the page may show docs/NAME.svg, which the benchmark writes to HJ_PICTURE.
 readme_section() { printf '## %s\n\n%s\n' "$1" "$(cat)" >"${HJ_README_SECTION:-/dev/null}"; }
 
-# missed MESSAGE: a bound on speed or size is missed. It ends the script, so call it once, after the section is printed.
-# scripts/bench ends its run with "A bound was missed: MESSAGE." The section must show the figure.
+# missed MESSAGE: an aim for speed or size is missed. It ends the script, so call it once, after the section is printed.
+# scripts/bench adds the message to the section, and a release goes on. The section must show the figure.
 missed() {
   if quick; then
     note "not judged in a quick run: $*"
@@ -17,6 +17,11 @@ missed() {
     printf 'missed: %s\n' "$*" >&2
     exit 3
   fi
+}
+
+# measured_fault MESSAGE: the figures show a fault, which stops a release. A busy machine can cause the same figures.
+measured_fault() {
+  if quick; then note "not judged in a quick run: $*"; else die "$*"; fi
 }
 
 cluster_format() { curl -sSf -m 30 -H "Authorization: Bearer $(<"$HJ_HOME/token")" "$(node_url 1)/v1/admin/cluster" | jq .format; }

@@ -12,7 +12,7 @@ case ${1:-} in -h | --help) show_help && exit ;; esac
 BENCH_COMMAND="scripts/bench ${0##*/}${*:+ $*}"
 # shellcheck disable=SC2034 # for the scripts that source this file
 CHEAP_HASHES=(ARGON2_MEMORY_KIB=8 ARGON2_ITERATIONS=1 ARGON2_PARALLELISM=1)
-MISSED_BOUNDS=''
+MISSED_AIMS=''
 # A single node stays the leader however busy the machine is.
 if quick; then HJ_NODES=(1); fi
 
@@ -79,10 +79,10 @@ bench_section() {
   echo
 }
 
-# record_miss MESSAGE: keeps a missed bound for report_misses.
-record_miss() { MISSED_BOUNDS+=${MISSED_BOUNDS:+; }$1; }
+# record_miss MESSAGE: keeps a missed aim for report_misses.
+record_miss() { MISSED_AIMS+=${MISSED_AIMS:+; }$1; }
 
-report_misses() { [[ -z $MISSED_BOUNDS ]] || missed "$MISSED_BOUNDS"; }
+report_misses() { [[ -z $MISSED_AIMS ]] || missed "$MISSED_AIMS"; }
 
 # check_statuses FILE [STATUSES]: each run of `hellojohn-load users` in the file got 200, and otherwise only STATUSES.
 check_statuses() {

@@ -1,7 +1,7 @@
 """The load of scripts/benchmarks/events. Reads an administrator's token from stdin.
 
 Arguments: listeners, users to disable, seconds to idle, the port for changes, and port and
-process id of the listeners' node. The exit code is 3 when a bound is missed.
+process id of the listeners' node. The exit code is 3 when an aim is missed.
 """
 
 import asyncio

@@ -172,9 +172,11 @@ impl ProcessCluster {
         "http://id.example.test".to_owned()
     }
 
-    /// Starts one node.
+    /// Starts one node. For the tests that measure time, `scripts/test` can name an optimized build.
     pub(crate) fn start_node(&mut self, name: &'static str) {
-        self.start_build(name, BINARY);
+        #[expect(clippy::disallowed_methods, reason = "a setting of the tests, not of the product")]
+        let optimized = std::env::var("HELLOJOHN_TIMED_BUILD");
+        self.start_build(name, optimized.as_deref().unwrap_or(BINARY));
     }
 
     /// Starts one node with another build of the product.
