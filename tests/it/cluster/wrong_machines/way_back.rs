@@ -1,4 +1,4 @@
-//! The paths of the page on recovery, taken with the previous release after a rollback. That release records no predecessors.
+//! The paths of the page on recovery, taken with the previous release after a rollback.
 
 use serde_json::Value;
 
