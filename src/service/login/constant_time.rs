@@ -12,11 +12,15 @@ const SLOT: Duration = Duration::from_millis(100);
 const SHORT_SLOT: Duration = Duration::from_millis(20);
 
 /// Runs `work` and returns its result at the end of a slot.
-pub(crate) async fn with_constant_time<T>(work: impl Future<Output = T>) -> T {
-    let begun = Instant::now();
-    let done = work.await;
-    wait_for_end_of_slot(begun).await;
-    done
+pub(crate) fn with_constant_time<T>(work: impl Future<Output = T>) -> impl Future<Output = T> {
+    // An `async fn` would hold the work twice: as its argument, and while it runs.
+    let work = Box::pin(work);
+    async move {
+        let begun = Instant::now();
+        let done = work.await;
+        wait_for_end_of_slot(begun).await;
+        done
+    }
 }
 
 /// For work whose outcome decides whether its time must be hidden.

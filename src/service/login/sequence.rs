@@ -158,6 +158,14 @@ impl LoginService {
     /// A login that must replace its password ends with `password_change_required`, which has the token for that step.
     pub(crate) async fn complete_login(
         &self,
+        work: UnitOfWork,
+        login: VerifiedLogin<'_>,
+    ) -> AuditedResult<LoginOutcome> {
+        Box::pin(self.take_login_steps(work, login)).await
+    }
+
+    async fn take_login_steps(
+        &self,
         mut work: UnitOfWork,
         login: VerifiedLogin<'_>,
     ) -> AuditedResult<LoginOutcome> {

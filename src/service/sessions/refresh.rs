@@ -2,8 +2,8 @@
 //!
 //! This takes two statements: one reads the token, its family, its account and the roles; the other one rotates the token, but
 //! only if nothing changed since. If many requests present one token at the same time, one rotates it, and the others read again and
-//! see the result. Every invalid token gets the same answer; the log has the reason. Rare branches are boxed, to keep the
-//! future of the common one small.
+//! see the result. Every invalid token gets the same answer; the log has the reason. Rare branches box their futures, to keep
+//! that of the common one small.
 
 use hellojohn_control::documents::{Client, ClientOrganizations, ClientType};
 use hellojohn_control::{ClientId, ScopeName, Slug, TenantEntry, Timestamp, View};
@@ -118,6 +118,10 @@ impl Sessions {
     /// `invalid_refresh_token` for every invalid token; the refusals of an organization that a switch names;
     /// `unauthorized_client`, `invalid_dpop_proof`, `storage_unavailable`.
     pub async fn refresh(&self, requester: &Requester, exchange: &RefreshRequest) -> Result<TokenSet> {
+        Box::pin(self.read_and_exchange(requester, exchange)).await
+    }
+
+    async fn read_and_exchange(&self, requester: &Requester, exchange: &RefreshRequest) -> Result<TokenSet> {
         let token = OpaqueToken::parse(exchange.token.expose()).map_err(|_| invalid_token("malformed"))?;
         if exchange.tenant.as_ref().is_some_and(|tenant| tenant != token.tenant()) {
             return Err(invalid_token("another tenant was named"));

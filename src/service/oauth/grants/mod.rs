@@ -146,7 +146,7 @@ impl OAuthService {
                     organization: parse_organization(params, &tenant_client.client)?,
                     at_token_endpoint: Some(redemption),
                 };
-                Box::pin(self.0.sessions.refresh(requester, &exchange)).await
+                self.0.sessions.refresh(requester, &exchange).await
             }
         }
     }

@@ -264,23 +264,27 @@ impl RateLimiter {
     ///
     /// # Errors
     /// `too_many_requests` before `work` has begun, else the error of `work`.
-    pub async fn count_guess<T>(
+    pub fn count_guess<T>(
         &self,
         pool: LimitedAction,
         ip: IpAddr,
         account: Option<LimitedAccount<'_>>,
         work: impl Future<Output = Result<T>>,
-    ) -> Result<T> {
-        let Some(inner) = &self.0 else { return work.await };
-        let taken = inner.take(pool, ip, account).await?;
-        // If the client disconnects meanwhile, the guess stays counted.
-        let outcome = work.await;
-        if outcome.as_ref().err().is_some_and(was_wrong) {
-            RequestScope::note_effect();
-        } else {
-            inner.give_back(&taken).await;
+    ) -> impl Future<Output = Result<T>> {
+        // An `async fn` would hold the work twice: as its argument, and while it runs.
+        let work = Box::pin(work);
+        async move {
+            let Some(inner) = &self.0 else { return work.await };
+            let taken = inner.take(pool, ip, account).await?;
+            // If the client disconnects meanwhile, the guess stays counted.
+            let outcome = work.await;
+            if outcome.as_ref().err().is_some_and(was_wrong) {
+                RequestScope::note_effect();
+            } else {
+                inner.give_back(&taken).await;
+            }
+            outcome
         }
-        outcome
     }
 }
 
