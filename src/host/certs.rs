@@ -16,7 +16,7 @@ use hellojohn_control::Timestamp;
 use hellojohn_domain::runtime::clock::Clock;
 use rcgen::{
     BasicConstraints, CertificateParams, DistinguishedName, DnType, ExtendedKeyUsagePurpose, IsCa, Issuer,
-    KeyPair, KeyUsagePurpose,
+    KeyPair, KeyUsagePurpose, PKCS_ECDSA_P256_SHA256,
 };
 use rustls::crypto::aws_lc_rs::default_provider;
 use rustls::pki_types::pem::PemObject as _;
@@ -118,7 +118,7 @@ pub fn generate(
     };
     for node in nodes {
         let failed = |source| CertificateError::Certificate { name: node.clone(), source };
-        let key = KeyPair::generate().map_err(failed)?;
+        let key = KeyPair::generate_for(&PKCS_ECDSA_P256_SHA256).map_err(failed)?;
         let params = node_params(node, &options.extra_sans, now).map_err(failed)?;
         let certificate = params.signed_by(&key, &issuer).map_err(failed)?;
         let [cert_file, key_file] = files_of(node);
@@ -168,7 +168,7 @@ fn new_ca(
     params.is_ca = IsCa::Ca(BasicConstraints::Constrained(0));
     params.key_usages = vec![KeyUsagePurpose::KeyCertSign, KeyUsagePurpose::CrlSign];
     (params.not_before, params.not_after) = validity(now, CA_VALIDITY);
-    let key = KeyPair::generate().map_err(failed)?;
+    let key = KeyPair::generate_for(&PKCS_ECDSA_P256_SHA256).map_err(failed)?;
     let certificate = params.self_signed(&key).map_err(failed)?;
     // The key is written first: a certificate without a key means that the CA's key is kept elsewhere.
     write(dir, CA_KEY, &key.serialize_pem(), FileReader::Owner, IfExists::New, written)?;

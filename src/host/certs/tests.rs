@@ -45,6 +45,17 @@ fn a_node_certificate_is_what_the_peer_network_wants() {
 }
 
 #[test]
+fn the_keys_are_on_the_curve_p_256() {
+    let dir = tempfile::tempdir().unwrap();
+    make(dir.path(), &["n1"]).unwrap();
+    let [_, node_key] = files_of("n1");
+    for name in [CA_KEY, &node_key] {
+        let key = KeyPair::from_pem(&std::fs::read_to_string(dir.path().join(name)).unwrap()).unwrap();
+        assert_eq!(key.algorithm(), &PKCS_ECDSA_P256_SHA256, "{name}");
+    }
+}
+
+#[test]
 fn validity_begins_an_hour_ago_and_ends() {
     let dir = tempfile::tempdir().unwrap();
     make(dir.path(), &["n1"]).unwrap();

@@ -72,7 +72,9 @@ fn special(path: &str, is_client: bool, world: &World) -> Vec<(&'static str, Str
     let pairs = |pairs: &[(&'static str, &str)]| {
         pairs.iter().map(|(name, value)| (*name, (*value).to_owned())).collect()
     };
-    let certificate = rcgen::generate_simple_self_signed(["idp.example".to_owned()]).unwrap().cert.pem();
+    let key = rcgen::KeyPair::generate_for(&rcgen::PKCS_ECDSA_P256_SHA256).unwrap();
+    let certificate =
+        rcgen::CertificateParams::new(["idp.example".to_owned()]).unwrap().self_signed(&key).unwrap().pem();
     let metadata = |role: &str, service: &str, binding: &str| {
         let base64: String = certificate.lines().filter(|line| !line.starts_with('-')).collect();
         format!(

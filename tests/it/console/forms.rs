@@ -56,7 +56,7 @@ async fn an_untouched_form_has_no_json_and_changes_nothing() {
         assert_eq!(stored(&world, api).await, before, "{page}");
     }
 
-    let private_key = rcgen::KeyPair::generate().unwrap().serialize_pem();
+    let private_key = rcgen::KeyPair::generate_for(&rcgen::PKCS_ECDSA_P256_SHA256).unwrap().serialize_pem();
     let refused = root.fill_in(APP_PROTOCOL, &[("jwks.pem", &private_key)]).await;
     refused.says(422, "Never paste a private key");
     assert!(!refused.text().contains("BEGIN PRIVATE"));

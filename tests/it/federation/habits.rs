@@ -110,7 +110,7 @@ async fn the_state_is_short_whatever_the_application_sends() {
 #[tokio::test]
 async fn apple_posts_its_answer_and_gets_a_secret_that_is_made_from_the_key() {
     let (world, provider) = World::with_provider().await;
-    let key = rcgen::KeyPair::generate().unwrap();
+    let key = rcgen::KeyPair::generate_for(&rcgen::PKCS_ECDSA_P256_SHA256).unwrap();
     provider.set(|manner| manner.apple_key = Some(key.public_key_raw().to_vec()));
     person(&provider, &json!({"given_name": null, "family_name": null, "email_verified": "true"}));
     let apple =
