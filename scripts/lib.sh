@@ -22,6 +22,12 @@ skip() {
   printf 'SKIPPED: %s\n' "$*" >&2
   if [[ -n ${HJ_SKIPS:-} ]]; then printf 'SKIPPED: %s\n' "$*" >>"$HJ_SKIPS"; fi
 }
+# Ends the script with the aims for speed or size that it has missed, one for each line of the standard input.
+# scripts/release repeats these lines at its end, and goes on.
+missed_aims() {
+  tee -a "${HJ_MISSED_AIMS:-/dev/null}" | sed 's/^/MISSED AIM: /' >&2
+  exit 3
+}
 die() {
   printf 'error: %s\n' "$*" >&2
   exit 1
@@ -61,6 +67,8 @@ wait_for() {
 . "$HJ_ROOT/scripts/lib/tools.sh"
 # shellcheck source=scripts/lib/build.sh
 . "$HJ_ROOT/scripts/lib/build.sh"
+# shellcheck source=scripts/lib/dependency_cache.sh
+. "$HJ_ROOT/scripts/lib/dependency_cache.sh"
 # shellcheck source=scripts/lib/postgres.sh
 . "$HJ_ROOT/scripts/lib/postgres.sh"
 # shellcheck source=scripts/lib/cluster.sh

@@ -16,8 +16,9 @@ use hellojohn_control::Timestamp;
 use hellojohn_domain::runtime::clock::Clock;
 use rcgen::{
     BasicConstraints, CertificateParams, DistinguishedName, DnType, ExtendedKeyUsagePurpose, IsCa, Issuer,
-    KeyPair, KeyUsagePurpose,
+    KeyPair, KeyUsagePurpose, PKCS_ECDSA_P256_SHA256,
 };
+use rustls::crypto::aws_lc_rs::default_provider;
 use rustls::pki_types::pem::PemObject as _;
 use rustls::pki_types::{CertificateDer, DnsName, PrivateKeyDer};
 use rustls::sign::CertifiedKey;
@@ -117,7 +118,7 @@ pub fn generate(
     };
     for node in nodes {
         let failed = |source| CertificateError::Certificate { name: node.clone(), source };
-        let key = KeyPair::generate().map_err(failed)?;
+        let key = KeyPair::generate_for(&PKCS_ECDSA_P256_SHA256).map_err(failed)?;
         let params = node_params(node, &options.extra_sans, now).map_err(failed)?;
         let certificate = params.signed_by(&key, &issuer).map_err(failed)?;
         let [cert_file, key_file] = files_of(node);
@@ -167,7 +168,7 @@ fn new_ca(
     params.is_ca = IsCa::Ca(BasicConstraints::Constrained(0));
     params.key_usages = vec![KeyUsagePurpose::KeyCertSign, KeyUsagePurpose::CrlSign];
     (params.not_before, params.not_after) = validity(now, CA_VALIDITY);
-    let key = KeyPair::generate().map_err(failed)?;
+    let key = KeyPair::generate_for(&PKCS_ECDSA_P256_SHA256).map_err(failed)?;
     let certificate = params.self_signed(&key).map_err(failed)?;
     // The key is written first: a certificate without a key means that the CA's key is kept elsewhere.
     write(dir, CA_KEY, &key.serialize_pem(), FileReader::Owner, IfExists::New, written)?;
@@ -196,7 +197,7 @@ fn existing_ca(dir: &Path) -> Result<Option<Issuer<'static, KeyPair>>, Certifica
         .map_err(|error| refused(format!("{CA_CERT} is not a certificate ({error})")))?;
     let secret = PrivateKeyDer::from_pem_slice(key.as_bytes())
         .map_err(|error| refused(format!("{CA_KEY} is not a private key ({error})")))?;
-    CertifiedKey::from_der(vec![der.clone()], secret, rustls::ClientConfig::builder().crypto_provider())
+    CertifiedKey::from_der(vec![der.clone()], secret, &default_provider())
         .map_err(|error| refused(format!("{CA_KEY} is not the key of {CA_CERT} ({error})")))?;
     let pair = KeyPair::from_pem(&key).map_err(|error| refused(format!("{CA_KEY}: {error}")))?;
     let issuer =

@@ -6,10 +6,12 @@ use std::time::Duration;
 
 use hellojohn_config::value::net::Network;
 use rustls::ServerConfig;
+use rustls::crypto::aws_lc_rs::default_provider;
 use rustls::pki_types::PrivatePkcs8KeyDer;
+use rustls::server::Acceptor;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::TcpListener;
-use tokio_rustls::TlsAcceptor;
+use tokio_rustls::{LazyConfigAcceptor, TlsAcceptor};
 use url::Host;
 
 use super::*;
@@ -154,7 +156,9 @@ async fn answering(answer: &'static [u8], repeated: usize) -> String {
 async fn a_certificate_of_nobody_we_know_is_not_believed() {
     let made = rcgen::generate_simple_self_signed(["localhost".to_owned()]).unwrap();
     let key = PrivatePkcs8KeyDer::from(made.signing_key.serialize_der()).into();
-    let config = ServerConfig::builder()
+    let config = ServerConfig::builder_with_provider(default_provider().into())
+        .with_safe_default_protocol_versions()
+        .unwrap()
         .with_no_client_auth()
         .with_single_cert(vec![made.cert.der().clone()], key)
         .unwrap();
@@ -168,6 +172,20 @@ async fn a_certificate_of_nobody_we_know_is_not_believed() {
     assert!(greeted.is_err());
     let error = answer.unwrap_err();
     assert!(matches!(&error, OutboundError::Unreachable(why) if why.contains("certificate")), "{error}");
+}
+
+/// The shipped build has no HTTP/2, so the tested one must not offer it.
+#[tokio::test]
+async fn a_call_offers_only_http_1() {
+    let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let url = format!("https://localhost:{}/", listener.local_addr().unwrap().port());
+    let server = async {
+        let (stream, _) = listener.accept().await.unwrap();
+        let handshake = LazyConfigAcceptor::new(Acceptor::default(), stream).await.unwrap();
+        handshake.client_hello().alpn().unwrap().map(<[u8]>::to_vec).collect::<Vec<_>>()
+    };
+    let (_, offered) = tokio::join!(own_machine().get(&url).unwrap().send(), server);
+    assert_eq!(offered, [b"http/1.1"]);
 }
 
 /// Redirects are not followed.
