@@ -2,7 +2,6 @@
 
 use std::path::PathBuf;
 use std::process::ExitCode;
-use std::time::Duration;
 
 use clap::{Parser, Subcommand};
 use hellojohn_drill::drills::database::DatabaseDrill;
@@ -13,11 +12,12 @@ use hellojohn_drill::net::NodePlacement;
 use hellojohn_drill::people::crowd::DrillCrowd;
 use hellojohn_drill::report::DrillFigures;
 use hellojohn_drill::run::DrillContext;
-use hellojohn_drill::{check, history, schedule};
+use hellojohn_drill::schedule::RandomDrill;
+use hellojohn_drill::{check, history};
 use nix::unistd::Uid;
 use tokio::signal::unix::{SignalKind, signal};
 
-/// Fault drills against a cluster of three processes
+/// Fault drills against a cluster of processes
 #[derive(Debug, Parser)]
 struct DrillCli {
     /// The hellojohn program to drill
@@ -53,14 +53,7 @@ enum DrillCommand {
         names: Vec<String>,
     },
     /// Run faults at random; the same seed gives the same faults
-    Random {
-        /// What the faults follow from
-        #[arg(long)]
-        seed: u64,
-        /// How long, about
-        #[arg(long, default_value_t = 5)]
-        minutes: u64,
-    },
+    Random(RandomDrill),
     /// Replace the nodes of an older release by this build, back, and for good
     Upgrade {
         /// The program of the older release
@@ -182,14 +175,10 @@ async fn run(cli: &DrillCli) -> Result<bool, String> {
             failover::run(&context(cli)?, *mode, *rounds, *accept).await.map(|()| true)
         }
         DrillCommand::Database(drill) => Box::pin(drill.run(&context(cli)?, cli.json.as_deref())).await,
-        DrillCommand::Random { seed, minutes } => {
+        DrillCommand::Random(drill) => {
             let context = context(cli)?;
-            eprintln!("==> random faults, seed {seed}, {minutes} min");
-            let figures = schedule::run(&context, *seed, Duration::from_secs(minutes * 60)).await;
-            print_figures(cli, &context, Some(&figures), &format!("random-{seed}"));
-            if !figures.holds() {
-                eprintln!("    to replay: scripts/drill random --seed {seed} --minutes {minutes}");
-            }
+            let figures = Box::pin(drill.run(&context)).await;
+            print_figures(cli, &context, Some(&figures), &format!("random-{}", drill.seed));
             finish(cli, &[figures])
         }
     }

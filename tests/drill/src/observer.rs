@@ -11,7 +11,6 @@ use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
 
 use crate::cluster::node_clients::NodeClients;
-use crate::net::NODES;
 use hellojohn_harness::client::NodeAnswer;
 
 const EVERY: Duration = Duration::from_millis(100);
@@ -67,7 +66,7 @@ impl Observer {
     pub fn start(directory: &Arc<NodeClients>) -> Self {
         let (seen, stop, mut tasks) =
             (Arc::<Mutex<Observations>>::default(), CancellationToken::new(), JoinSet::new());
-        for node in 0..NODES {
+        for node in directory.nodes() {
             let (directory, seen, stop) = (Arc::clone(directory), Arc::clone(&seen), stop.clone());
             tasks.spawn(async move {
                 let mut looks = 0_u32;

@@ -1,22 +1,23 @@
-//! A cluster of three processes with mutual TLS between them, without PostgreSQL.
+//! A cluster of processes with mutual TLS between them, without PostgreSQL.
 
+pub mod members;
 pub mod node_clients;
 pub mod settings;
 pub mod status;
 
+use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::process::ExitStatus;
 use std::sync::Arc;
 use std::time::Duration;
 
-use hellojohn_harness::cluster::NAMES;
 use hellojohn_harness::process::NodeProcess;
 use hellojohn_harness::until;
 use nix::sys::signal::Signal;
 
 use crate::net::frames;
 use crate::net::proxy::{Proxy, RaftLink};
-use crate::net::{NODES, Net, NodePlacement};
+use crate::net::{Net, NodePlacement};
 
 use node_clients::NodeClients;
 use settings::{DrillSettings, name};
@@ -34,7 +35,7 @@ pub enum Wiring {
     Messages,
 }
 
-/// Three nodes.
+/// The nodes of a drill.
 #[derive(Debug)]
 pub struct DrillCluster {
     /// The network between the nodes.
@@ -55,9 +56,11 @@ impl DrillCluster {
         wiring: Wiring,
     ) -> Result<Self, String> {
         settings.make_certificates().await?;
-        let net = Net::up(place).await?;
-        let clients = NodeClients::new([0, 1, 2].map(|node| format!("http://{}", net.http(node))))?;
-        for node in 0..NODES {
+        let count = settings.nodes.nodes.len();
+        let net = Net::up(place, count).await?;
+        let clients =
+            NodeClients::new((0..count).map(|node| format!("http://{}", net.http(node))).collect())?;
+        for node in 0..count {
             if let Some(place) = settings.nodes.nodes.get_mut(name(node)) {
                 (place.http, place.raft, place.runner) = (net.http(node), net.raft(node), net.runner(node));
             }
@@ -68,7 +71,7 @@ impl DrillCluster {
         cluster.start_all()?;
         cluster.healthy().await?;
         if wiring != Wiring::Direct {
-            for node in 0..NODES {
+            for node in 0..count {
                 cluster.terminate(node).await?;
             }
             cluster.wire(wiring).await?;
@@ -80,8 +83,8 @@ impl DrillCluster {
 
     async fn wire(&mut self, wiring: Wiring) -> Result<(), String> {
         self.wiring = wiring;
-        for from in 0..NODES {
-            for to in (0..NODES).filter(|to| *to != from) {
+        for from in self.nodes() {
+            for to in self.nodes().filter(|to| *to != from) {
                 let (listen, target) = (self.net.proxy(from, to), self.net.raft(to));
                 if let Some(place) = self.settings.nodes.nodes.get_mut(name(to)) {
                     place.seen_at.insert(name(from), listen.clone());
@@ -95,6 +98,11 @@ impl DrillCluster {
             }
         }
         Ok(())
+    }
+
+    /// The numbers of all nodes.
+    pub fn nodes(&self) -> Range<usize> {
+        self.clients.nodes()
     }
 
     /// Whether the packet filter can part the nodes; else the proxies do.
@@ -130,7 +138,7 @@ impl DrillCluster {
 
     /// Starts every node that does not run.
     pub fn start_all(&mut self) -> Result<(), String> {
-        (0..NODES).try_for_each(|node| self.start_node(node))
+        self.nodes().try_for_each(|node| self.start_node(node))
     }
 
     /// The process of a node.
@@ -176,8 +184,8 @@ impl DrillCluster {
 
     /// Waits until every node is ready and one leads; makes fresh tokens.
     pub async fn healthy(&mut self) -> Result<usize, String> {
-        for name in NAMES {
-            self.settings.nodes.ready(name).await?;
+        for node in self.nodes() {
+            self.settings.nodes.ready(name(node)).await?;
         }
         let leader = self.leader(PATIENCE).await?;
         self.refresh_tokens().await?;
@@ -192,7 +200,7 @@ impl DrillCluster {
     /// Waits until a node other than `not` says that it leads.
     pub async fn leader_other_than(&self, not: Option<usize>, within: Duration) -> Result<usize, String> {
         until("a leader", within, async || {
-            for node in (0..NODES).filter(|node| Some(*node) != not) {
+            for node in self.nodes().filter(|node| Some(*node) != not) {
                 if self.clients.status(node).await.is_some_and(|status| status.leads) {
                     return Some(node);
                 }
@@ -204,7 +212,7 @@ impl DrillCluster {
 
     /// Makes fresh tokens at every node; a token lives for ten minutes.
     pub async fn refresh_tokens(&self) -> Result<(), String> {
-        for node in 0..NODES {
+        for node in self.nodes() {
             // The files follow the state; a node that has just come back may not have written its keys yet.
             let mint = || self.settings.nodes.mint_token(name(node));
             let token = until("a token", PATIENCE, async || mint().ok()).await;
@@ -232,7 +240,7 @@ impl DrillCluster {
 
     /// Ends everything: processes, proxies, network, mounts.
     pub async fn end(mut self) {
-        for node in 0..NODES {
+        for node in self.nodes() {
             // A node that does not run needs no kill.
             let _gone = self.kill9(node);
         }

@@ -1,5 +1,6 @@
 //! HTTP clients of the nodes, shared by the load, the observer and the drills.
 
+use std::ops::Range;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{PoisonError, RwLock};
 use std::time::Duration;
@@ -8,26 +9,29 @@ use hellojohn_harness::client::{NoAnswer, NodeAnswer, NodeClient};
 use reqwest::Method;
 use serde_json::Value;
 
-use crate::net::NODES;
-
 use super::status::ReadyzStatus;
 
 /// A client of each node, with an administrator's token.
 #[derive(Debug)]
 pub struct NodeClients {
-    clients: RwLock<[NodeClient; NODES]>,
-    urls: [String; NODES],
-    starts: [AtomicU64; NODES],
+    clients: RwLock<Vec<NodeClient>>,
+    urls: Vec<String>,
+    starts: Vec<AtomicU64>,
 }
 
 /// The usual longest wait for an answer.
 const ANSWER: Duration = Duration::from_millis(1_500);
 
 impl NodeClients {
-    pub(super) fn new(urls: [String; NODES]) -> Result<Self, String> {
-        let [one, two, three] = &urls;
-        let clients = [NodeClient::new(one)?, NodeClient::new(two)?, NodeClient::new(three)?];
-        Ok(Self { clients: RwLock::new(clients), urls, starts: Default::default() })
+    pub(super) fn new(urls: Vec<String>) -> Result<Self, String> {
+        let clients = urls.iter().map(|url| NodeClient::new(url)).collect::<Result<_, _>>()?;
+        let starts = urls.iter().map(|_| AtomicU64::default()).collect();
+        Ok(Self { clients: RwLock::new(clients), urls, starts })
+    }
+
+    /// The numbers of all nodes.
+    pub fn nodes(&self) -> Range<usize> {
+        0..self.urls.len()
     }
 
     fn client(&self, node: usize) -> Result<NodeClient, NoAnswer> {

@@ -3,9 +3,12 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-use hellojohn_harness::cluster::{NAMES, NodeCluster, NodePlace};
+use hellojohn_harness::cluster::{NodeCluster, NodePlace};
 
+use crate::net::{MAX_NODES, NODES};
 use crate::shell;
+
+const NAMES: [&str; MAX_NODES] = ["node1", "node2", "node3", "node4", "node5"];
 
 /// `NODE_ID` of a node.
 pub fn name(node: usize) -> &'static str {
@@ -26,9 +29,15 @@ pub struct DrillSettings {
 impl DrillSettings {
     /// Settings as they ship, for a program under test and a directory of everything.
     pub fn new(binary: &Path, work: &Path) -> Self {
-        let mut nodes = NodeCluster::new(binary, work);
-        nodes.nodes = NAMES.map(|name| (name, NodePlace::default())).into();
-        Self { nodes, mounts: BTreeMap::new(), making_certificates: BTreeMap::new() }
+        let nodes = NodeCluster::new(binary, work);
+        let mut settings = Self { nodes, mounts: BTreeMap::new(), making_certificates: BTreeMap::new() };
+        settings.set_node_count(NODES);
+        settings
+    }
+
+    /// Replaces the nodes by this many new ones.
+    pub fn set_node_count(&mut self, count: usize) {
+        self.nodes.nodes = NAMES.into_iter().take(count).map(|name| (name, NodePlace::default())).collect();
     }
 
     /// Sets an environment variable of all nodes.
@@ -57,7 +66,8 @@ impl DrillSettings {
                 .map_err(|error| format!("cannot remove {}: {error}", work.display()))?;
         }
         std::fs::create_dir_all(work).map_err(|error| format!("cannot make {}: {error}", work.display()))?;
-        self.nodes.make_certificates(&NAMES, &self.making_certificates)
+        let names: Vec<&str> = self.nodes.nodes.keys().copied().collect();
+        self.nodes.make_certificates(&names, &self.making_certificates)
     }
 
     /// Mounts the file systems.

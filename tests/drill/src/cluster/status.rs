@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use crate::net::NODES;
+use crate::net::MAX_NODES;
 
 use super::settings::name;
 
@@ -13,6 +13,8 @@ pub struct ReadyzStatus {
     pub ready: bool,
     /// It says that it leads.
     pub leads: bool,
+    /// It votes, and no change of the members is in progress.
+    pub votes: bool,
     /// The term that it knows.
     pub term: u64,
     /// Who leads, as far as it knows.
@@ -44,8 +46,9 @@ impl ReadyzStatus {
         Self {
             ready: http_status == 200,
             leads: text("/cluster/role") == Some("leader"),
+            votes: body.pointer("/cluster/voter") == Some(&Value::Bool(true)),
             term: number("/cluster/term"),
-            leader: (0..NODES).find(|node| leader == Some(name(*node))),
+            leader: (0..MAX_NODES).find(|node| leader == Some(name(*node))),
             last: number("/cluster/raft/last_log_index"),
             applied: number("/cluster/raft/applied_index"),
             projected: number("/cluster/fs/projected_index"),

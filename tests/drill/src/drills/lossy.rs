@@ -8,6 +8,7 @@ use tokio::time::{Instant, sleep};
 
 use crate::cluster::Wiring;
 use crate::net::NodePlacement;
+use crate::net::links::LinkQuality;
 use crate::run::{DrillRun, Setup};
 
 /// Long enough for a rate of changes a minute to mean something.
@@ -64,8 +65,7 @@ pub(super) fn packets(run: &mut DrillRun) -> LocalBoxFuture<'_, Result<(), Strin
 /// 25 to 125 ms each way.
 pub(super) fn delay(run: &mut DrillRun) -> LocalBoxFuture<'_, Result<(), String>> {
     async {
-        let delay = (Duration::from_millis(75), Duration::from_millis(50));
-        run.cluster.net.links().change(|state| state.delay = Some(delay));
+        run.cluster.net.links().change(|state| state.quality = LinkQuality::delayed(75, 50));
         progress_with_one_leader(run).await
     }
     .boxed_local()

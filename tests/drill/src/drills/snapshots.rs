@@ -84,7 +84,7 @@ pub(super) fn cut_off(run: &mut DrillRun) -> LocalBoxFuture<'_, Result<(), Strin
         run.expect(ended > 0, "a transfer is cut off");
         run.cluster.net.links().change(|state| {
             state.reset_after = None;
-            state.bytes_per_second = Some(100_000);
+            state.quality.kilobits = Some(800);
         });
         for _ in 0..2 {
             sleep(Duration::from_secs(2)).await;

@@ -2,7 +2,6 @@
 
 use crate::cluster::node_clients::NodeClients;
 use crate::history::{CallOutcome, RecordedCall, RegisterAction};
-use crate::net::NODES;
 use reqwest::Method;
 use serde_json::Value;
 
@@ -30,7 +29,7 @@ pub async fn read_all(
 ) -> Final {
     let mut all = Final::default();
     for key in keys {
-        for node in 0..NODES {
+        for node in directory.nodes() {
             let start = now();
             match read(directory, node, key, index).await {
                 Ok((value, revision)) => {

@@ -7,7 +7,6 @@ pub mod secrets;
 use std::time::Duration;
 
 use crate::cluster::DrillCluster;
-use crate::net::NODES;
 use hellojohn_harness::until;
 
 /// How long the nodes may take until all have applied and written the same.
@@ -18,13 +17,13 @@ pub async fn settle(cluster: &DrillCluster, index: u64) -> Result<u64, String> {
     let mut last = String::new();
     let settled = until("all nodes at the same index", SETTLE, async || {
         let mut found = Vec::new();
-        for node in 0..NODES {
+        for node in cluster.nodes() {
             found.push(cluster.clients.status(node).await);
         }
         last = format!("{found:?}");
         let found: Vec<_> = found.into_iter().flatten().collect();
         let applied = found.first()?.applied;
-        let same = found.len() == NODES
+        let same = found.len() == cluster.nodes().len()
             && applied >= index
             && found.iter().all(|status| {
                 status.ready

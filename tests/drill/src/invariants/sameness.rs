@@ -6,7 +6,6 @@ use hellojohn_harness::cluster::tree;
 use serde_json::Value;
 
 use crate::cluster::DrillCluster;
-use crate::net::NODES;
 use crate::observer::has_keys;
 
 /// What differs between nodes that have applied the same.
@@ -14,7 +13,7 @@ pub async fn differences(cluster: &DrillCluster) -> Vec<String> {
     let mut wrong = Vec::new();
     let mut hashes = BTreeSet::new();
     let mut key_sets = BTreeSet::new();
-    for node in 0..NODES {
+    for node in cluster.nodes() {
         // Told only by releases that have the endpoint; the files are compared in any case.
         if let Some(answer) = cluster.clients.get(node, "/v1/admin/cluster").await
             && let Some(hash) = answer.json().get("state_hash").and_then(Value::as_str)
@@ -45,7 +44,7 @@ fn files(cluster: &DrillCluster) -> Vec<String> {
     if first.is_empty() {
         wrong.push("node1 has no files".to_owned());
     }
-    for node in 1..NODES {
+    for node in cluster.nodes().skip(1) {
         let other = tree(&cluster.root(node));
         let names: BTreeSet<&String> = first.keys().chain(other.keys()).collect();
         let differing: Vec<&str> = names

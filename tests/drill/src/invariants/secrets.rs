@@ -5,7 +5,6 @@ use serde_json::{Value, json};
 
 use crate::cluster::settings::name;
 use crate::cluster::{DrillCluster, PATIENCE};
-use crate::net::NODES;
 use crate::observer::PLANTED;
 use crate::shell;
 use hellojohn_harness::cluster::{SECRETBOX_MASTER_KEY, SIGNING_MASTER_KEY};
@@ -33,7 +32,7 @@ pub async fn plant(cluster: &DrillCluster, leader: usize) -> Result<Vec<String>,
     .map(str::to_owned)
     .to_vec();
     secrets.extend(made.get("client_secret").and_then(Value::as_str).map(str::to_owned));
-    secrets.extend((0..NODES).map(|node| cluster.clients.token(node)));
+    secrets.extend(cluster.nodes().map(|node| cluster.clients.token(node)));
     Ok(secrets)
 }
 
@@ -51,7 +50,8 @@ async fn put(cluster: &DrillCluster, leader: usize, path: &str, body: &Value) ->
 
 /// Where secrets stand in clear.
 pub async fn find(cluster: &DrillCluster, secrets: &[String]) -> Vec<String> {
-    let places: Vec<String> = (0..NODES)
+    let places: Vec<String> = cluster
+        .nodes()
         .flat_map(|node| [name(node).to_owned(), format!("{}.log", name(node))])
         .map(|place| cluster.work().join(place).display().to_string())
         .collect();

@@ -14,7 +14,6 @@ use super::sessions::CONNECTION_ENDED;
 use super::{LoadState, Plan};
 use crate::dice::Dice;
 use crate::history::{CallOutcome, RecordedCall, RegisterAction};
-use crate::net::NODES;
 use hellojohn_harness::client::{NoAnswer, NodeAnswer};
 
 /// Percentage of calls that are writes.
@@ -88,7 +87,7 @@ impl DrillClient {
         });
         if !matches!(outcome, CallOutcome::Done { .. }) {
             if self.leader == node {
-                self.leader = (node + 1) % NODES;
+                self.leader = (node + 1) % self.shared.directory.nodes().end;
             }
             sleep(BACK_OFF).await;
         }
@@ -180,7 +179,8 @@ impl DrillClient {
     }
 
     fn anybody(&mut self) -> usize {
-        usize::try_from(self.dice.below(u64::try_from(NODES).unwrap_or(1))).unwrap_or(0)
+        usize::try_from(self.dice.below(u64::try_from(self.shared.directory.nodes().end).unwrap_or(1)))
+            .unwrap_or(0)
     }
 
     fn note(&self, node: usize, process: u64, answer: &NodeAnswer) {

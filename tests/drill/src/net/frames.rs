@@ -1,4 +1,4 @@
-//! A proxy that understands the messages of a Raft link and lets some of them vanish.
+//! A proxy that understands the messages of a Raft link and can lose some of them, or start a fault at one.
 //!
 //! Bytes inside TLS cannot be left out without ending the connection, so this one stands in the middle with the
 //! certificates of both nodes, which the drill made. The first frame each way is the hello and always passes.
@@ -12,13 +12,13 @@ use rustls::crypto::aws_lc_rs::default_provider;
 use rustls::pki_types::pem::PemObject as _;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName};
 use rustls::{ClientConfig, RootCertStore, ServerConfig};
-use tokio::io::{AsyncRead, AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _};
+use tokio::io::{AsyncRead, AsyncReadExt as _, AsyncWrite};
 use tokio::net::TcpStream;
-use tokio::time::{sleep, timeout};
+use tokio::time::timeout;
 use tokio_rustls::{TlsAcceptor, TlsConnector};
 
 use super::links::Links;
-use super::proxy::{LinkDirection, Proxy, RaftLink, connect, delay};
+use super::proxy::{LinkDirection, Proxy, RaftLink, connect, read_and_deliver};
 use crate::dice::Dice;
 
 const HANDSHAKE: Duration = Duration::from_secs(5);
@@ -99,26 +99,25 @@ async fn carry(near: TcpStream, link: RaftLink, links: Links, ends: TlsEnds, see
     }
 }
 
-async fn pump<R, W>(mut from: R, mut to: W, way: LinkDirection, mut dice: Dice)
+async fn pump<R, W>(mut from: R, to: W, way: LinkDirection, mut dice: Dice)
 where
     R: AsyncRead + Unpin,
     W: AsyncWrite + Unpin,
 {
-    let mut is_hello = true;
-    while let Some(frame) = read_frame(&mut from).await {
-        let state = way.links.now();
-        let lost = !is_hello && dice.chance(state.lost_messages(way.dialled));
-        is_hello = false;
-        if lost {
-            way.links.strike();
-            continue;
+    let (mut inlet, delivery) = way.open(to, dice.clone());
+    let read = async move {
+        let mut is_hello = true;
+        while let Some(frame) = read_frame(&mut from).await {
+            let lost = !is_hello && dice.chance(way.links.now().lost_messages(way.dialled));
+            is_hello = false;
+            if lost {
+                way.links.strike();
+            } else if !inlet.send(&frame, way.links.inspect(way.from, &frame)).await {
+                return;
+            }
         }
-        sleep(delay(state.delay, &mut dice)).await;
-        way.links.open(way.from, way.to).await;
-        if to.write_all(&frame).await.is_err() || to.flush().await.is_err() {
-            return;
-        }
-    }
+    };
+    read_and_deliver(read, delivery).await;
 }
 
 async fn read_frame<R: AsyncRead + Unpin>(from: &mut R) -> Option<Vec<u8>> {

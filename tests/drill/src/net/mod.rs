@@ -8,13 +8,16 @@ pub mod frames;
 pub mod links;
 pub mod namespaces;
 pub mod proxy;
+pub mod trigger;
 
 use std::fmt;
 
 use links::Links;
 
-/// Number of nodes in a drill.
+/// Number of nodes in a named drill.
 pub const NODES: usize = 3;
+/// Most nodes in a random drill.
+pub const MAX_NODES: usize = 5;
 
 const HTTP_PORT: u16 = 8080;
 const RAFT_PORT: u16 = 8200;
@@ -43,6 +46,7 @@ impl fmt::Display for NodePlacement {
 #[derive(Debug)]
 pub struct Net {
     place: NodePlacement,
+    nodes: usize,
     links: Links,
     filtered: bool,
     dropped: u64,
@@ -50,12 +54,12 @@ pub struct Net {
 
 impl Net {
     /// Makes it. What an interrupted run left behind is removed first.
-    pub async fn up(place: NodePlacement) -> Result<Self, String> {
+    pub async fn up(place: NodePlacement, nodes: usize) -> Result<Self, String> {
         if place == NodePlacement::Namespaces {
             namespaces::down().await;
-            namespaces::up().await?;
+            namespaces::up(nodes).await?;
         }
-        Ok(Self { place, links: Links::default(), filtered: false, dropped: 0 })
+        Ok(Self { place, nodes, links: Links::default(), filtered: false, dropped: 0 })
     }
 
     /// Where the nodes are.
@@ -106,20 +110,19 @@ impl Net {
 
     /// From now on nothing that `from` sends reaches `to`. `filter`: by the packet filter; else by the proxies.
     pub async fn cut(&mut self, from: usize, to: usize, filter: bool) -> Result<(), String> {
+        self.links.change(|state| state.cut(from, to));
         if filter {
             self.filtered = true;
-            namespaces::drop_packets(from, to, None).await
-        } else {
-            self.links.change(|state| state.cut(from, to));
-            Ok(())
+            namespaces::drop_packets(from, to, None).await?;
         }
+        Ok(())
     }
 
     /// From now on `percent` of the packets between the nodes are lost. Needs namespaces.
     pub async fn lose(&mut self, percent: u8) -> Result<(), String> {
         self.filtered = true;
-        for from in 0..NODES {
-            for to in (0..NODES).filter(|to| *to != from) {
+        for from in 0..self.nodes {
+            for to in (0..self.nodes).filter(|to| *to != from) {
                 namespaces::drop_packets(from, to, Some(percent)).await?;
             }
         }
@@ -131,7 +134,7 @@ impl Net {
         self.links.change(|state| *state = links::LinkState::default());
         if self.filtered {
             self.filtered = false;
-            for node in 0..NODES {
+            for node in 0..self.nodes {
                 self.dropped += namespaces::dropped(node).await;
                 namespaces::forget_rules(node).await?;
             }

@@ -1,8 +1,8 @@
-//! Network namespaces `hjd1` to `hjd3` behind the bridge `hjdbr`, and the packet filter in them. Needs root.
+//! Network namespaces `hjd1`, `hjd2` and so on behind the bridge `hjdbr`, and the packet filter in them. Needs root.
 
 use crate::shell;
 
-use super::NODES;
+use super::MAX_NODES;
 
 const BRIDGE: &str = "hjdbr";
 const NET: &str = "10.79.77";
@@ -21,11 +21,11 @@ pub fn address(node: usize) -> String {
 }
 
 /// Makes bridge and namespaces.
-pub(super) async fn up() -> Result<(), String> {
+pub(super) async fn up(nodes: usize) -> Result<(), String> {
     shell::line(&format!("ip link add {BRIDGE} type bridge")).await?;
     shell::line(&format!("ip addr add {OUTSIDE}/24 dev {BRIDGE}")).await?;
     shell::line(&format!("ip link set {BRIDGE} up")).await?;
-    for node in 0..NODES {
+    for node in 0..nodes {
         let (name, inside, address) = (name(node), "eth0", address(node));
         let outside = format!("{BRIDGE}{}", node + 1);
         shell::line(&format!("ip netns add {name}")).await?;
@@ -40,7 +40,7 @@ pub(super) async fn up() -> Result<(), String> {
 
 /// Removes all of it, as far as it is there, and kills what still runs inside.
 pub(super) async fn down() {
-    for node in 0..NODES {
+    for node in 0..MAX_NODES {
         let name = name(node);
         let pids = shell::line(&format!("ip netns pids {name}")).await.unwrap_or_default();
         for pid in pids.split_whitespace() {

@@ -14,10 +14,11 @@ use tokio::time::{Instant, sleep_until, timeout};
 use tokio_util::sync::{CancellationToken, DropGuard};
 use tokio_util::task::TaskTracker;
 
-use super::links::Links;
+use super::links::{LinkQuality, Links};
 use crate::dice::Dice;
 
-const CHUNK: usize = 16 * 1024;
+/// Connections take turns on a narrow link with so many bytes each.
+const CHUNK: usize = 4 * 1024;
 /// Chunks on their way; more are not read.
 const ON_THE_WAY: usize = 1024;
 const CONNECT: Duration = Duration::from_secs(3);
@@ -128,65 +129,88 @@ async fn carry_bytes(near: TcpStream, link: RaftLink, links: Links) {
 }
 
 /// Moves bytes one way until either end closes or the link is reset.
-async fn pump<R, W>(mut from: R, mut to: W, way: LinkDirection)
+async fn pump<R, W>(mut from: R, to: W, way: LinkDirection)
 where
     R: AsyncRead + Unpin,
     W: AsyncWrite + Unpin,
 {
-    let (send, mut receive) = mpsc::channel::<(Instant, Vec<u8>)>(ON_THE_WAY);
-    let reading = way.clone();
+    let (mut inlet, delivery) = way.open(to, Dice::new(u64::from(std::process::id())));
     let read = async move {
-        let mut dice = Dice::new(u64::from(std::process::id()));
-        let mut buffer = vec![0; CHUNK];
-        let (mut passed, mut due) = (0, Instant::now());
+        let (mut buffer, mut passed) = (vec![0; CHUNK], 0);
         while let Ok(length @ 1..) = from.read(&mut buffer).await {
-            let state = reading.links.now();
             passed += u64::try_from(length).unwrap_or(u64::MAX);
-            if reading.dialled && state.reset_after.is_some_and(|limit| passed > limit) {
-                reading.links.strike();
+            if way.dialled && way.links.now().reset_after.is_some_and(|limit| passed > limit) {
+                way.links.strike();
                 return;
             }
-            // In order, however the delay varies.
-            due = due.max(Instant::now() + delay(state.delay, &mut dice));
-            if let Some(rate) = state.bytes_per_second {
-                due += Duration::from_secs_f64(spread(length) / spread_u64(rate));
-            }
-            let Some(chunk) = buffer.get(..length) else { return };
-            if send.send((due, chunk.to_vec())).await.is_err() {
+            if !inlet.send(buffer.get(..length).unwrap_or_default(), Duration::ZERO).await {
                 return;
             }
         }
     };
-    let write = async move {
-        while let Some((due, chunk)) = receive.recv().await {
-            sleep_until(due).await;
-            way.links.open(way.from, way.to).await;
-            if to.write_all(&chunk).await.is_err() {
-                return;
-            }
-        }
-    };
-    tokio::pin!(write);
+    read_and_deliver(read, delivery).await;
+}
+
+/// Runs both halves of one direction. What was read before the end is still delivered.
+pub(super) async fn read_and_deliver(read: impl Future<Output = ()>, delivery: impl Future<Output = ()>) {
+    tokio::pin!(delivery);
     tokio::select! {
-        // What was read before the end is still to be written.
         () = read => {}
-        () = &mut write => return,
+        () = &mut delivery => return,
     }
-    write.await;
+    delivery.await;
 }
 
-/// How long something takes that has this delay.
-pub(super) fn delay(delay: Option<(Duration, Duration)>, dice: &mut Dice) -> Duration {
-    let Some((middle, jitter)) = delay else { return Duration::ZERO };
-    let jitter = u64::try_from(jitter.as_micros()).unwrap_or(u64::MAX);
-    (middle + Duration::from_micros(dice.between(0, jitter.saturating_mul(2))))
-        .saturating_sub(Duration::from_micros(jitter))
+impl LinkDirection {
+    /// The two ends of this direction for one connection. The future delivers to `to` until the inlet is dropped.
+    pub(super) fn open<W>(&self, mut to: W, dice: Dice) -> (LinkInlet, impl Future<Output = ()> + use<W>)
+    where
+        W: AsyncWrite + Unpin,
+    {
+        let (chunks, mut arriving) = mpsc::channel::<(Instant, Vec<u8>)>(ON_THE_WAY);
+        let way = self.clone();
+        let delivery = async move {
+            while let Some((due, chunk)) = arriving.recv().await {
+                wait_until(due).await;
+                way.links.open(way.from, way.to).await;
+                if let Some(passed) = way.links.queue(way.from, way.to, chunk.len()) {
+                    wait_until(passed).await;
+                }
+                if to.write_all(&chunk).await.is_err() || to.flush().await.is_err() {
+                    return;
+                }
+            }
+        };
+        (LinkInlet { way: self.clone(), dice, chunks }, delivery)
+    }
 }
 
-fn spread(length: usize) -> f64 {
-    f64::from(u32::try_from(length).unwrap_or(u32::MAX))
+/// A timer would add a millisecond even to a moment that has passed.
+async fn wait_until(due: Instant) {
+    if due > Instant::now() {
+        sleep_until(due).await;
+    }
 }
 
-fn spread_u64(rate: u64) -> f64 {
-    f64::from(u32::try_from(rate.max(1)).unwrap_or(u32::MAX))
+/// Takes the bytes of one connection in one direction. They stay in order, however the delay varies.
+pub(super) struct LinkInlet {
+    way: LinkDirection,
+    dice: Dice,
+    chunks: mpsc::Sender<(Instant, Vec<u8>)>,
+}
+
+impl LinkInlet {
+    /// Sends bytes with the link's delay, and `hold` on top. `false` when the other end has closed.
+    pub(super) async fn send(&mut self, bytes: &[u8], hold: Duration) -> bool {
+        let LinkQuality { delay_ms, jitter_ms, .. } = self.way.links.quality_of(self.way.from, self.way.to);
+        let micros =
+            (delay_ms * 1000 + self.dice.between(0, jitter_ms * 2000)).saturating_sub(jitter_ms * 1000);
+        let due = Instant::now() + Duration::from_micros(micros) + hold;
+        for chunk in bytes.chunks(CHUNK) {
+            if self.chunks.send((due, chunk.to_vec())).await.is_err() {
+                return false;
+            }
+        }
+        true
+    }
 }
