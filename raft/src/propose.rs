@@ -20,14 +20,14 @@ use crate::types::{Member, Raft, TypeConfig};
 
 /// Commands that may wait. Further ones are refused, so that memory stays bounded.
 const QUEUE: usize = 4096;
-/// Bytes of commands in one entry. An entry must reach a follower within half the election minimum.
+/// Bytes of commands in one entry. Later writes wait until it has reached a majority.
 const BATCH_BYTES: usize = 512 * 1024;
 /// Longest time that an entry waits for more commands, see [`wait_for_more`].
 const LONGEST_WAIT: Duration = Duration::from_millis(5);
 /// An entry stops waiting when no command came for this long.
 const QUIET: Duration = Duration::from_millis(1);
-/// Largest command in the log. An entry larger than a frame between nodes would never reach a follower, and
-/// neither would the entries after it.
+/// Largest command in the log. An entry that takes longer than the time limit of a frame would never reach a
+/// follower, and neither would the entries after it.
 const COMMAND_BYTES: usize = 4 * 1024 * 1024;
 /// A larger command is tried before it is written, so that refused ones do not fill the log. Trying doubles its work.
 const UNTRIED_BYTES: usize = 4 * 1024;

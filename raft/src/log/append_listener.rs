@@ -13,6 +13,8 @@ pub struct AppendedEntry {
     pub log_id: LogId<u64>,
     /// The entry as JSON, which is also its form on the network.
     pub json: Bytes,
+    /// Whether it changes the Raft membership.
+    pub is_membership: bool,
 }
 
 /// Is told about each entry that this node appends, in order, as soon as it can be read from the log.

@@ -6,6 +6,7 @@ use std::ops::RangeBounds;
 use std::path::Path;
 use std::sync::Arc;
 
+use openraft::entry::RaftPayload as _;
 use openraft::storage::{LogFlushed, RaftLogStorage};
 use openraft::{
     ErrorSubject, ErrorVerb, LogId, LogState, OptionalSend, RaftLogId, RaftLogReader, RaftTypeConfig,
@@ -131,7 +132,8 @@ where
             let json = encode(&entry, name)?;
             let bytes = record_format::seal(name, &json);
             if self.listener.is_some() {
-                appended.push(AppendedEntry { log_id, json: json.into() });
+                let is_membership = entry.get_membership().is_some();
+                appended.push(AppendedEntry { log_id, json: json.into(), is_membership });
             }
             sized.push((entry, u64::try_from(bytes.len()).unwrap_or(u64::MAX)));
             sealed.push((index, bytes));

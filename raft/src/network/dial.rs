@@ -18,7 +18,7 @@ use super::address::AddressBook;
 use super::backoff::BackoffPolicy;
 use super::client::{PeerCallError, PeerClient};
 use super::connection::{self, ConnectionLimits, PeerConnection};
-use super::frame::{Frame, HELLO_LIMIT, ReadTimes, Tag, read_frame, write_frame};
+use super::frame::{FRAME_TIMEOUT, Frame, HELLO_LIMIT, ReadTimes, Tag, read_frame, write_frame};
 use super::hello::{Hello, LocalNode, MemberId, PeerRefusal};
 use super::stream::{self, PeerSecurity};
 use super::tls::TlsMaterial;
@@ -43,7 +43,7 @@ impl Default for ClientLimits {
         Self {
             connect: Duration::from_secs(2),
             idle: Duration::from_secs(45),
-            frame: Duration::from_secs(30),
+            frame: FRAME_TIMEOUT,
             stall: Duration::from_secs(1),
             backoff: BackoffPolicy::default(),
         }

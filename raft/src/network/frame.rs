@@ -25,6 +25,9 @@ use tokio::time::timeout;
 /// Largest frame between admitted peers, in bytes after the length field.
 pub const MAX_FRAME: usize = 64 * 1024 * 1024;
 
+/// Time limit of one frame between admitted peers. The largest entry has 4 MiB, and takes 34 s at 1 Mbit/s.
+pub(super) const FRAME_TIMEOUT: Duration = Duration::from_secs(45);
+
 /// Largest frame before the hello is accepted, in bytes after the length field.
 pub const HELLO_LIMIT: usize = 64 * 1024;
 

@@ -4,7 +4,7 @@
 //!
 //! ```text
 //! raft_network   openraft's traits over a PeerClient      (the one module that names openraft)
-//! twin           calls that may be made twice, over two connections; patience: when
+//! hedged_calls   calls that may be made twice, over two connections; retry_timer: when
 //! client         one peer: dials when needed, deadlines   server   accepts, admits, answers in order
 //! connection     many calls on one stream                 session  one accepted stream
 //! dial           address, TCP, TLS, hello, back-off
@@ -31,6 +31,7 @@ mod hello;
 mod logged_reasons;
 mod metrics;
 pub mod raft_network;
+mod replication_gate;
 mod retry_timer;
 mod rpc;
 mod server;
@@ -46,6 +47,7 @@ pub use contacts::Contacts;
 pub use dial::{ClientLimits, Dialer};
 pub use frame::{FrameError, HELLO_LIMIT, MAX_FRAME};
 pub use hello::{Hello, LocalNode, MemberId, PROTOCOL_MIN, PROTOCOL_VERSION, PeerRefusal};
+pub(crate) use replication_gate::ReplicationGate;
 pub use rpc::{PeerHandler, RpcFailure, RpcKind, decode_json, encode_json};
 pub use server::{PeerBindError, PeerServer, ServerLimits};
 pub use stale_disks::StaleDisks;

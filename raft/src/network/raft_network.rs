@@ -11,8 +11,8 @@ use std::time::Duration;
 
 use bytes::{Buf as _, BufMut as _, Bytes, BytesMut};
 use openraft::error::{
-    Fatal, InstallSnapshotError, NetworkError, PayloadTooLarge, RPCError, RaftError, RemoteError,
-    ReplicationClosed, StreamingError, Timeout, Unreachable,
+    Fatal, InstallSnapshotError, NetworkError, RPCError, RaftError, RemoteError, ReplicationClosed,
+    StreamingError, Timeout, Unreachable,
 };
 use openraft::network::snapshot_transport::{Chunked, SnapshotTransport as _};
 use openraft::network::{Backoff, RPCOption, RPCTypes, RaftNetwork, RaftNetworkFactory};
@@ -30,19 +30,19 @@ use super::client::{PeerCallError, PeerClient};
 use super::contacts::Contacts;
 use super::dial::Dialer;
 use super::hedged_calls::HedgedClient;
-use super::hello::PeerRefusal;
+use super::replication_gate::{NoQuorum, ReplicationGate};
 use super::rpc::{RpcFailure, RpcKind, decode_json, encode_json};
 use super::stale_disks::StaleDisks;
 
 mod early_append;
+mod entry_sender;
 mod peer_connections;
+mod replication;
 
-use early_append::AppendRange;
-pub use early_append::{EarlyAppender, FRESHNESS_DIVISOR};
+pub use entry_sender::EntrySender;
 use peer_connections::PeerConnections;
+pub use replication::FRESHNESS_DIVISOR;
 
-/// Time limit for telling a peer that it is refused.
-const TURN_DOWN_TIMEOUT: Duration = Duration::from_millis(200);
 /// Longest wait for a peer that needs a snapshot. openraft then reads the snapshot again, and the wait starts anew.
 const RETURN_TIMEOUT: Duration = Duration::from_secs(60 * 60);
 
@@ -60,7 +60,8 @@ pub struct PeerNetwork {
     dialer: Arc<Dialer>,
     contacts: Arc<Contacts>,
     stale_disks: Arc<StaleDisks>,
-    appender: Arc<EarlyAppender>,
+    sender: Arc<EntrySender>,
+    gate: Arc<ReplicationGate>,
     connections: HashMap<(String, u64), Arc<PeerConnections>>,
 }
 
@@ -73,13 +74,26 @@ impl PeerNetwork {
         contacts: Arc<Contacts>,
         stale_disks: Arc<StaleDisks>,
     ) -> Self {
-        let appender = Arc::new(EarlyAppender::new(Arc::clone(&dialer), Arc::clone(&contacts)));
-        Self { own_id, dialer, contacts, stale_disks, appender, connections: HashMap::new() }
+        let sender = Arc::new(EntrySender::new(Arc::clone(&dialer), Arc::clone(&contacts)));
+        Self {
+            own_id,
+            dialer,
+            contacts,
+            stale_disks,
+            sender,
+            gate: Arc::default(),
+            connections: HashMap::new(),
+        }
+    }
+
+    /// The gate through which this node sends its appends and snapshots.
+    pub(crate) fn gate(&self) -> Arc<ReplicationGate> {
+        Arc::clone(&self.gate)
     }
 
     /// The listener for entries that this node appends before they are on its disk.
-    pub fn appender(&self) -> Arc<EarlyAppender> {
-        Arc::clone(&self.appender)
+    pub fn entry_sender(&self) -> Arc<EntrySender> {
+        Arc::clone(&self.sender)
     }
 }
 
@@ -101,7 +115,7 @@ where
                 dialer.member_client(name, target),
                 dialer.member_client(name, target),
             ));
-            self.appender.add(&connections);
+            self.sender.add(&connections);
             connections
         });
         PeerLink {
@@ -109,7 +123,8 @@ where
             target,
             contacts: Arc::clone(&self.contacts),
             stale_disks: Arc::clone(&self.stale_disks),
-            appender: Arc::clone(&self.appender),
+            sender: Arc::clone(&self.sender),
+            gate: Arc::clone(&self.gate),
             connections: Arc::clone(connections),
             backoff: dialer.limits().backoff,
         }
@@ -123,7 +138,8 @@ pub struct PeerLink {
     target: u64,
     contacts: Arc<Contacts>,
     stale_disks: Arc<StaleDisks>,
-    appender: Arc<EarlyAppender>,
+    sender: Arc<EntrySender>,
+    gate: Arc<ReplicationGate>,
     connections: Arc<PeerConnections>,
     backoff: BackoffPolicy,
 }
@@ -183,61 +199,12 @@ impl PeerLink {
         }
     }
 
-    /// Compares the peer's answer with what it acknowledged before under this vote. `sent` has the index of
-    /// the entry before those that were sent, and the index of the last one.
-    async fn check_acknowledged<N: Node>(
-        &self,
-        answer: &AppendEntriesResponse<u64>,
-        vote: Vote<u64>,
-        sent: (Option<u64>, Option<u64>),
-    ) -> Result<(), RPCError<u64, N, RaftError<u64>>> {
-        let (before, last) = sent;
-        match answer {
-            AppendEntriesResponse::Success => self.connections.record_acknowledged(vote, last),
-            AppendEntriesResponse::PartialSuccess(matched) => {
-                self.connections.record_acknowledged(vote, matched.map(|id| id.index));
-            }
-            AppendEntriesResponse::Conflict => {
-                if let (Some(acknowledged), Some(before)) = (self.connections.acknowledged(vote), before)
-                    && before <= acknowledged
-                {
-                    return Err(self.refuse_stale_disk(acknowledged).await);
-                }
-            }
-            AppendEntriesResponse::HigherVote(_) => {}
-        }
-        Ok(())
-    }
-
-    /// Tells the peer that its disk is an older copy, and returns the error for openraft.
-    async fn refuse_stale_disk<N: Node>(&self, acknowledged: u64) -> RPCError<u64, N, RaftError<u64>> {
-        let (name, raft_id) = (self.connections.append.name().to_owned(), self.target);
-        if self.stale_disks.recently(raft_id).is_none() {
-            tracing::error!(
-                peer = name,
-                raft_id,
-                acknowledged,
-                "a member lacks entries that it acknowledged"
-            );
-        }
-        self.stale_disks.record(raft_id, acknowledged);
-        let refusal = PeerRefusal::Reverted { name, raft_id, acknowledged };
-        // A follower makes no requests that could be refused, so the leader tells it. Repeated with each
-        // append that it answers like this.
-        let told =
-            self.connections.vote.call_json::<_, ()>(RpcKind::TurnDown, &refusal, TURN_DOWN_TIMEOUT).await;
-        if let Err(error) = told {
-            tracing::debug!(raft_id, %error, "the member could not be told that its disk is stale");
-        }
-        RPCError::Unreachable(Unreachable::new(&refusal))
-    }
-
     /// Waits until the peer accepts a connection, at most [`RETURN_TIMEOUT`]. `within` limits each attempt.
     async fn wait_for_connection(&self, within: Duration) {
         let connected = async {
             for pause in self.pauses() {
                 sleep(pause).await;
-                if self.connections.snapshot.hello(within).await.is_ok() {
+                if self.connections.bulk.hello(within).await.is_ok() {
                     return;
                 }
             }
@@ -294,30 +261,10 @@ where
         rpc: AppendEntriesRequest<C>,
         option: RPCOption,
     ) -> Result<AppendEntriesResponse<u64>, RPCError<u64, C::Node, RaftError<u64>>> {
-        let within = option.hard_ttl();
-        let last = rpc.entries.last().map(|entry| *entry.get_log_id());
-        let asked = AppendRange { vote: rpc.vote, before: rpc.prev_log_id, last };
-        if self.appender.is_acknowledged(&self.connections, asked, within).await {
-            return Ok(AppendEntriesResponse::Success);
+        if self.gate.is_closed(rpc.vote) {
+            return Err(RPCError::Unreachable(Unreachable::new(&NoQuorum)));
         }
-        let payload = encode_json(&rpc);
-        if let Some(hint) =
-            payload.as_ref().ok().and_then(|bytes| fewer_entries(bytes.len(), rpc.entries.len()))
-        {
-            return Err(RPCError::PayloadTooLarge(PayloadTooLarge::new_entries_hint(hint)));
-        }
-        let question = self.appender.begin_append(&self.connections, asked);
-        let answer = match payload {
-            Ok(payload) => self.connections.append.call(RpcKind::Append, payload, within).await,
-            Err(failure) => Err(PeerCallError::Remote(failure)),
-        };
-        let answer = self.decode_answer(answer, RPCTypes::AppendEntries, within)?;
-        if answer == AppendEntriesResponse::Success {
-            question.succeeded();
-        }
-        let (before, last) = (asked.before.map(|id| id.index), asked.matched().map(|id| id.index));
-        self.check_acknowledged(&answer, rpc.vote, (before, last)).await?;
-        Ok(answer)
+        self.append(rpc, option.hard_ttl()).await
     }
 
     async fn install_snapshot(
@@ -326,8 +273,10 @@ where
         option: RPCOption,
     ) -> Result<InstallSnapshotResponse<u64>, RPCError<u64, C::Node, RaftError<u64, InstallSnapshotError>>>
     {
+        // Waits instead of failing, because the quorum may need this follower, and openraft would begin anew.
+        self.gate.wait_until_open(rpc.vote).await;
         let payload = encode_chunk(rpc);
-        let call = (&self.connections.snapshot, RpcKind::InstallSnapshot, RPCTypes::InstallSnapshot);
+        let call = (&self.connections.bulk, RpcKind::InstallSnapshot, RPCTypes::InstallSnapshot);
         self.call(call, payload, &option).await
     }
 
@@ -340,7 +289,7 @@ where
         cancel: impl Future<Output = ReplicationClosed> + Send + 'static,
         option: RPCOption,
     ) -> Result<SnapshotResponse<u64>, StreamingError<C, Fatal<u64>>> {
-        let Err(error) = self.connections.snapshot.hello(option.hard_ttl()).await else {
+        let Err(error) = self.connections.bulk.hello(option.hard_ttl()).await else {
             return Chunked::send_snapshot(self, vote, snapshot, cancel, option).await;
         };
         // It is as large as the state, and may be out of date when the peer returns.

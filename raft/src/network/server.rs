@@ -12,6 +12,7 @@ use tokio::task::{JoinHandle, JoinSet};
 use tokio::time::{sleep, timeout};
 use tokio_util::sync::CancellationToken;
 
+use super::frame::FRAME_TIMEOUT;
 use super::hello::LocalNode;
 use super::logged_reasons::LoggedReasons;
 use super::metrics::count_refused_connection;
@@ -44,7 +45,7 @@ impl Default for ServerLimits {
             // Each of 15 other members can open 32 for forwarded writes alone.
             max_connections: 1024,
             idle: Duration::from_secs(60),
-            frame: Duration::from_secs(30),
+            frame: FRAME_TIMEOUT,
             handler: Duration::from_secs(30),
         }
     }

@@ -11,6 +11,7 @@ use crate::consensus::prevote::{PreVote, PreVoteAnswer};
 use crate::consensus::process_heartbeat::{ProcessHeartbeat, ProcessHeartbeatAnswer};
 use crate::lifecycle::messages::{FormationProbe, JoinAnswer, JoinRequest, PromiseAnswer, PromiseRequest};
 use crate::network::Hello;
+use crate::network::PeerRefusal;
 use crate::node::AppliedIndex;
 use crate::types::TypeConfig;
 

@@ -1,17 +1,20 @@
-use std::sync::Mutex;
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use futures::FutureExt as _;
 use futures::future::BoxFuture;
+use openraft::error::RaftError;
 use openraft::network::{RPCOption, RaftNetwork};
-use openraft::raft::AppendEntriesRequest;
+use openraft::raft::{AppendEntriesRequest, AppendEntriesResponse};
 use openraft::{CommittedLeaderId, Entry, EntryPayload};
 use tokio::sync::Semaphore;
+use tokio::time::{Instant, timeout};
 
 use super::super::tests::{LONG, Types, link, serve};
-use super::super::{PeerLink, decode_json};
+use super::super::{FRESHNESS_DIVISOR, PeerLink, decode_json};
 use super::*;
-use crate::network::{Hello, PeerHandler, PeerRefusal, PeerServer};
+use crate::log::AppendListener as _;
+use crate::network::{Hello, PeerHandler, PeerRefusal, PeerServer, RpcKind};
 
 type AppendRequest = AppendEntriesRequest<Types>;
 type AppendAnswer = AppendEntriesResponse<u64>;
@@ -28,7 +31,10 @@ fn entry(index: u64) -> Entry<Types> {
 
 fn appended(indexes: impl IntoIterator<Item = u64>) -> Vec<AppendedEntry> {
     let json = |index| serde_json::to_vec(&entry(index)).unwrap().into();
-    indexes.into_iter().map(|index| AppendedEntry { log_id: id(index), json: json(index) }).collect()
+    indexes
+        .into_iter()
+        .map(|index| AppendedEntry { log_id: id(index), json: json(index), is_membership: false })
+        .collect()
 }
 
 /// openraft's append, which comes when the leader's disk has the entries.
@@ -106,7 +112,7 @@ async fn ask(link: &mut PeerLink, request: AppendRequest) -> AppendAnswer {
 }
 
 fn tell(link: &PeerLink, entries: Vec<AppendedEntry>) {
-    Arc::clone(&link.appender).appended(entries);
+    Arc::clone(&link.sender).appended(entries);
 }
 
 #[test]
@@ -135,7 +141,7 @@ fn only_entries_without_a_gap_and_of_one_leader_are_kept_and_not_too_many() {
     assert_eq!(after(&recent, vote, 8), [9]);
     assert!(after(&recent, vote, 6).is_empty(), "what was before the gap is gone");
     let later = LogId::new(CommittedLeaderId::new(TERM + 1, 1), 10);
-    recent.push(AppendedEntry { log_id: later, json: Bytes::from_static(b"{}") });
+    recent.push(AppendedEntry { log_id: later, json: Bytes::from_static(b"{}"), is_membership: false });
     assert!(after(&recent, vote, 8).is_empty());
 
     appended(20..4_000).into_iter().for_each(|entry| recent.push(entry));
@@ -143,7 +149,7 @@ fn only_entries_without_a_gap_and_of_one_leader_are_kept_and_not_too_many() {
     assert_eq!(after(&recent, vote, 3_500).len(), MAX_ENTRIES);
     let large = Bytes::from(vec![b' '; MAX_BYTES + 1]);
     for index in 4_000..4_010 {
-        recent.push(AppendedEntry { log_id: id(index), json: large.clone() });
+        recent.push(AppendedEntry { log_id: id(index), json: large.clone(), is_membership: false });
     }
     assert!(recent.bytes <= MAX_RECENT_BYTES);
     assert!(after(&recent, vote, 4_008).is_empty(), "openraft sends large entries");
@@ -178,7 +184,7 @@ async fn entries_that_gather_during_an_append_go_with_the_next() {
 /// Waits until no early append is in progress, and returns the last entry that the follower has acknowledged.
 async fn settled(link: &PeerLink) -> Option<LogId<u64>> {
     let mut changes = link.connections.progress.subscribe();
-    let settled = timeout(LONG, changes.wait_for(|progress| progress.early.is_none())).await.unwrap();
+    let settled = timeout(LONG, changes.wait_for(|progress| progress.sending.is_none())).await.unwrap();
     settled.unwrap().matched.map(|(matched, _)| matched)
 }
 
@@ -211,7 +217,22 @@ async fn an_old_acknowledgement_does_not_answer_openraft() {
         *at -= LONG / FRESHNESS_DIVISOR;
     });
     assert_eq!(ask(&mut link, request(4, [5])).await, AppendEntriesResponse::Success);
-    assert_eq!(follower.ranges(), [None, Some((5, 5)), Some((5, 5))]);
+    assert_eq!(follower.ranges(), [None, Some((5, 5)), None], "a heartbeat renews it");
+}
+
+/// openraft sends the final membership only to the nodes that stay.
+#[tokio::test]
+async fn a_membership_and_later_entries_reach_only_a_follower_to_which_openraft_sends_it() {
+    let follower = FakeFollower::new(100);
+    let (_server, mut link) = follow(&follower).await;
+    ask(&mut link, request(4, [])).await;
+    let mut entries = appended(5..7);
+    entries[0].is_membership = true;
+    tell(&link, entries);
+    assert_eq!(settled(&link).await, Some(id(4)));
+    ask(&mut link, request(4, [5])).await;
+    assert_eq!(settled(&link).await, Some(id(6)));
+    assert_eq!(follower.ranges(), [None, Some((5, 5)), Some((6, 6))]);
 }
 
 #[tokio::test]
