@@ -33,6 +33,8 @@ pub(crate) struct NodeShared {
     /// Certificates of the peer connections; none without TLS.
     pub(crate) tls: Option<Arc<PeerTls>>,
     pub(crate) contacts: Arc<Contacts>,
+    /// When each peer last sent an append or a snapshot chunk, which only a leader does.
+    pub(crate) appends: Contacts,
     /// Members whose log lacks entries that they acknowledged.
     pub(crate) stale_disks: Arc<StaleDisks>,
     pub(crate) running: ArcSwapOption<RaftInstance>,
@@ -84,6 +86,7 @@ impl NodeShared {
             dialer,
             tls,
             contacts: Arc::default(),
+            appends: Contacts::default(),
             stale_disks: Arc::default(),
             running: ArcSwapOption::empty(),
             stop: CancellationToken::new(),

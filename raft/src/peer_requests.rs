@@ -61,6 +61,9 @@ impl PeerHandler for PeerRequests {
             if kind != RpcKind::Alive {
                 self.0.contacts.heard(&peer.from);
             }
+            if matches!(kind, RpcKind::Append | RpcKind::InstallSnapshot) {
+                self.0.appends.heard(&peer.from);
+            }
             match kind {
                 RpcKind::Append | RpcKind::Vote | RpcKind::InstallSnapshot => {
                     let running = self.0.running.load_full().ok_or_else(not_running)?;

@@ -19,6 +19,7 @@ use crate::consensus::process_heartbeat::LastProcessHeartbeat;
 use crate::flush_watchdog::{FlushWatchdog, end_process};
 use crate::log::{LogDurability, LogHandle, LogStore};
 use crate::machine::{SnapshotWriter, StateMachine, Views};
+use crate::network::ReplicationGate;
 use crate::network::raft_network::PeerNetwork;
 use crate::propose::ProposalQueue;
 use crate::settings::NodeSettings;
@@ -55,6 +56,8 @@ pub(crate) struct RaftInstance {
     pub(crate) core_watch: Arc<CoreWatch>,
     /// When the leader's process last sent a heartbeat.
     pub(crate) last_heartbeat: Arc<LastProcessHeartbeat>,
+    /// Closed while this node leads without a quorum.
+    pub(crate) gate: Arc<ReplicationGate>,
     pub(crate) read_rounds: ReadRounds,
     flushes: Mutex<Option<FlushWatchdog>>,
     snapshots: SnapshotWriter,
@@ -145,7 +148,8 @@ impl RaftInstance {
             refuse_lost_log(&mut store, raft_dir).await?;
         }
         store.set_owner(identity.raft_id);
-        store.set_listener(network.appender());
+        store.set_listener(network.entry_sender());
+        let gate = network.gate();
         let log = store.handle();
         let storage = |e: crate::types::StorageError| NodeStartError::Storage(e.to_string());
         let committed_at_start = store.read_committed().await.map_err(storage)?;
@@ -180,6 +184,7 @@ impl RaftInstance {
             ready: AtomicBool::new(false),
             core_watch,
             last_heartbeat: Arc::default(),
+            gate,
             read_rounds: ReadRounds::default(),
             flushes,
             snapshots: writer,
@@ -303,7 +308,8 @@ fn config(settings: &NodeSettings) -> Result<Config, NodeStartError> {
         election_timeout_max: lease,
         enable_heartbeat: false,
         enable_elect: false,
-        install_snapshot_timeout: 10_000,
+        // For one chunk, which takes 4 s at 1 Mbit/s and may have to wait for the end of a silence.
+        install_snapshot_timeout: 10_000 + millis(settings.timers.shortest_silence()),
         // The leader holds each chunk twice, beside the whole snapshot.
         snapshot_max_chunk_size: 512 * 1024,
         // See `compaction`.

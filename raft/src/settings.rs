@@ -10,6 +10,7 @@ use hellojohn_control::{Issuer, Timestamp};
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 
+use crate::consensus::process_heartbeat;
 use crate::network::raft_network::FRESHNESS_DIVISOR;
 use crate::network::{AddressBook, PeerTls, PeerTlsError, TlsMaterial};
 
@@ -241,6 +242,16 @@ impl RaftTimers {
     /// for another node.
     pub fn leader_silence(&self) -> Duration {
         self.lease() - self.lease() / FRESHNESS_DIVISOR
+    }
+
+    /// How long a leader goes on sending after [`Self::leader_silence`]. It ends with its process heartbeats.
+    pub(crate) fn quorum_patience(&self) -> Duration {
+        self.lease() + process_heartbeat::CREDIT
+    }
+
+    /// How long a leader without a quorum sends nothing at least: time for the last election timeout, and for a vote.
+    pub(crate) fn shortest_silence(&self) -> Duration {
+        self.election_max + self.lease()
     }
 
     /// Time limit for a host to refuse a connection, and how often it is tried.

@@ -62,8 +62,8 @@ impl NodeShared {
             return status::leads_quorum(metrics, age, self.leader_silence()).then_some(leader);
         }
         // openraft names the last leader until the next election begins. One that was silent for longer than
-        // a follower waits is not named to clients.
-        self.contacts.age(&leader).is_some_and(|age| age <= self.leader_silence()).then_some(leader)
+        // a follower waits is not named to clients. Its other requests do not count, because they go on without a quorum.
+        self.appends.age(&leader).is_some_and(|age| age <= self.leader_silence()).then_some(leader)
     }
 
     pub(crate) fn leader_silence(&self) -> Duration {

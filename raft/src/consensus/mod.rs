@@ -3,6 +3,7 @@
 //! openraft 0.9 decides votes and commits entries. Its own timers for heartbeats and elections are off: see
 //! [`election`].
 
+pub(crate) mod check_quorum;
 pub(crate) mod core_watch;
 pub(crate) mod election;
 pub(crate) mod handover;

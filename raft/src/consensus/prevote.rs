@@ -51,8 +51,17 @@ impl PreVoteClient {
         Self { raft, dialer, timers, clients: HashMap::new() }
     }
 
-    /// Whether a majority, including this node, would vote for it. Takes at most the election minimum.
+    /// Whether a majority, including this node, would vote for it.
     pub(crate) async fn could_win(&mut self) -> bool {
+        self.ask_majority(|answer| answer.granted).await
+    }
+
+    /// Whether a majority, including this node, responds at all.
+    pub(crate) async fn reaches_majority(&mut self) -> bool {
+        self.ask_majority(|_| true).await
+    }
+
+    async fn ask_majority(&mut self, counts: fn(&PreVoteAnswer) -> bool) -> bool {
         let last_log_id = self.raft.data_metrics().borrow().last_log;
         let (configs, own, others) = self.voters();
         let question = PreVote { last_log_id };
@@ -61,8 +70,12 @@ impl PreVoteClient {
             self.clients.entry(key).or_insert_with(|| self.dialer.member_client(name, *id));
         }
         let peers = others.iter().filter_map(|peer| Some((peer.1, self.clients.get(peer)?)));
-        let mut answers: FuturesUnordered<_> =
-            peers.map(|(id, peer)| self.ask(peer, &question).map(move |granted| (id, granted))).collect();
+        let mut answers: FuturesUnordered<_> = peers
+            .map(|(id, peer)| {
+                self.ask(peer, &question)
+                    .map(move |answer| (id, answer.is_some_and(|answer| counts(&answer))))
+            })
+            .collect();
         let mut granted = BTreeSet::from([own]);
         while !wins(&configs, &granted) {
             match answers.next().await {
@@ -89,15 +102,19 @@ impl PreVoteClient {
         (membership.get_joint_config().clone(), metrics.id, others)
     }
 
-    async fn ask(&self, peer: &PeerClient, question: &PreVote) -> bool {
-        let within = self.timers.election_min;
+    /// A response counts only if it is as quick as a leader needs it. Otherwise a node with slow links would keep
+    /// starting elections that it cannot use, and each would delay those of the others.
+    async fn ask(&self, peer: &PeerClient, question: &PreVote) -> Option<PreVoteAnswer> {
+        let within = self.timers.leader_silence();
         match peer.call_json::<_, PreVoteAnswer>(RpcKind::PreVote, question, within).await {
-            Ok(answer) => answer.granted,
+            Ok(answer) => Some(answer),
             // A release without PreVote counts as willing.
-            Err(PeerCallError::Remote(RpcFailure::UnknownKind { .. })) => true,
+            Err(PeerCallError::Remote(RpcFailure::UnknownKind { .. })) => {
+                Some(PreVoteAnswer { granted: true })
+            }
             Err(error) => {
                 tracing::debug!(peer = peer.name(), %error, "no answer to the question before an election");
-                false
+                None
             }
         }
     }

@@ -20,16 +20,16 @@ use serde::{Deserialize, Serialize};
 use tokio::time::{Instant, MissedTickBehavior, interval};
 use tokio_util::sync::CancellationToken;
 
-use super::core_watch::CoreWatch;
 use crate::network::{PeerClient, RpcKind};
 use crate::node_shared::NodeShared;
 use crate::peer_clocks::ClockReading;
+use crate::raft_instance::RaftInstance;
 use crate::settings::NodeMode;
-use crate::types::{Metrics, Raft};
+use crate::types::Metrics;
 
 /// How long a leader sends process heartbeats after the election minimum has passed without an
 /// acknowledgement of a quorum.
-const CREDIT: Duration = Duration::from_secs(1);
+pub(crate) const CREDIT: Duration = Duration::from_secs(1);
 
 /// Spent credit is restored this many times slower than it was spent, while a quorum acknowledges the leader.
 const CREDIT_RECOVERY: u32 = 30;
@@ -76,8 +76,7 @@ impl LastProcessHeartbeat {
 /// Sends process heartbeats to all nodes of the list, as it is at the time, until `stop`.
 pub(crate) async fn send_process_heartbeats(
     shared: Arc<NodeShared>,
-    raft: Raft,
-    core_watch: Arc<CoreWatch>,
+    running: Arc<RaftInstance>,
     stop: CancellationToken,
 ) {
     let NodeMode::Embedded(embedded) = &shared.settings.mode else { return };
@@ -85,7 +84,7 @@ pub(crate) async fn send_process_heartbeats(
     loop {
         let peers = shared.settings.peers().into_iter().map(|name| shared.dialer.client(&name));
         let mut senders: FuturesUnordered<_> =
-            peers.map(|peer| send_to_peer(&shared, &raft, peer, &core_watch)).collect();
+            peers.map(|peer| send_to_peer(&shared, &running, peer)).collect();
         tokio::select! {
             () = stop.cancelled() => return,
             Ok(()) = list.changed() => {}
@@ -96,14 +95,9 @@ pub(crate) async fn send_process_heartbeats(
 
 /// Sends the peer a process heartbeat with every heartbeat while this node leads. The answers carry the peer's
 /// clock.
-async fn send_to_peer(
-    shared: &NodeShared,
-    raft: &Raft,
-    peer: PeerClient,
-    core_watch: &CoreWatch,
-) -> Infallible {
+async fn send_to_peer(shared: &NodeShared, running: &RaftInstance, peer: PeerClient) -> Infallible {
     let timers = shared.settings.timers;
-    let metrics = raft.metrics();
+    let metrics = running.raft.metrics();
     let mut allowance = None;
     let mut beats = interval(timers.heartbeat);
     beats.set_missed_tick_behavior(MissedTickBehavior::Delay);
@@ -111,8 +105,10 @@ async fn send_to_peer(
         beats.tick().await;
         let heartbeat = {
             let metrics = metrics.borrow();
-            let seen = CoreObservation { metrics: &metrics, age: core_watch.age(), now: Instant::now() };
+            let seen =
+                CoreObservation { metrics: &metrics, age: running.core_watch.age(), now: Instant::now() };
             next_heartbeat(&mut allowance, &seen, peer.name(), timers.election_min)
+                .filter(|_| !running.gate.is_closed(metrics.vote))
         };
         if let Some(heartbeat) = heartbeat {
             let (asked, began) = (shared.settings.now.now(), Instant::now());

@@ -9,6 +9,7 @@ use tokio_util::sync::CancellationToken;
 use super::participation::{Participation, ParticipationOrigin};
 use super::{forming, joining, leaving, member};
 use crate::compaction::{self, CompactionLimits};
+use crate::consensus::check_quorum;
 use crate::consensus::election::{self, ElectionTimer};
 use crate::consensus::process_heartbeat;
 use crate::membership;
@@ -127,8 +128,13 @@ async fn run_raft(
     node.tasks.spawn(timer.watch(stop.clone()));
     node.tasks.spawn(process_heartbeat::send_process_heartbeats(
         Arc::clone(shared),
-        raft.clone(),
-        Arc::clone(&running.core_watch),
+        Arc::clone(&running),
+        stop.clone(),
+    ));
+    node.tasks.spawn(check_quorum::silence_leader_without_quorum(
+        Arc::clone(&running),
+        Arc::clone(&shared.dialer),
+        timers,
         stop.clone(),
     ));
     node.tasks.spawn(election::send_heartbeats(raft, timers.heartbeat, stop.clone()));

@@ -63,10 +63,15 @@ impl TestCluster {
     /// Three nodes that have formed a cluster and were restarted with a link for each direction between two of
     /// them, and with changed settings.
     pub(super) async fn linked(change: fn(&mut NodeSettings)) -> Self {
+        Self::linked_nodes(&NAMES, change).await
+    }
+
+    /// As [`Self::linked`], with nodes of these names.
+    pub(super) async fn linked_nodes(names: &[&str], change: fn(&mut NodeSettings)) -> Self {
         // The node lists must be equal while a cluster forms.
-        let mut cluster = Self::formed(&NAMES).await;
+        let mut cluster = Self::formed(names).await;
         cluster.stop_all().await;
-        for (from, to) in NAMES.iter().flat_map(|from| NAMES.map(|to| (*from, to))) {
+        for (from, to) in names.iter().flat_map(|from| names.iter().map(|to| (*from, *to))) {
             if from != to {
                 let link = FaultyLink::to(cluster.addrs[to].parse().unwrap()).await;
                 cluster.links.insert((from.to_owned(), to.to_owned()), link);
@@ -128,6 +133,11 @@ impl TestCluster {
         for (_, node) in std::mem::take(&mut self.nodes) {
             node.shutdown().await;
         }
+    }
+
+    /// The connections that `from` dials to `to`.
+    pub(super) fn link(&self, from: &str, to: &str) -> &FaultyLink {
+        &self.links[&(from.to_owned(), to.to_owned())]
     }
 
     /// Cuts or restores all links from and to a node.

@@ -149,7 +149,7 @@ async fn a_network_that_loses_half_of_the_calls_slows_writes_down_and_does_not_s
     let mut cluster = TestCluster::linked(|settings| settings.timers = calm()).await;
     cluster.put("before").await;
     for link in cluster.links.values() {
-        link.lossy.send_replace(true);
+        link.shape.send_modify(|shape| shape.is_lossy = true);
     }
     let began = Instant::now();
     for number in 0..30 {
@@ -158,7 +158,7 @@ async fn a_network_that_loses_half_of_the_calls_slows_writes_down_and_does_not_s
     let took = began.elapsed();
     assert!(took < Duration::from_secs(15), "30 writes took {took:?}");
     for link in cluster.links.values() {
-        link.lossy.send_replace(false);
+        link.shape.send_modify(|shape| shape.is_lossy = false);
     }
     cluster.stop_all().await;
 }

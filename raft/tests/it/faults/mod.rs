@@ -8,5 +8,6 @@ mod failed_write;
 mod log_writer;
 mod node_snapshots;
 mod power_cut;
+mod slow_links;
 mod stopped_learners;
 mod syscalls;

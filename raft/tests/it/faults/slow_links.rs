@@ -1,0 +1,118 @@
+//! Links with a long delay or little bandwidth, and leaders that only some voters hear.
+
+use std::time::{Duration, Instant};
+
+use hellojohn_raft::{Node, NodeSettings};
+
+use crate::harness::{NAMES, TestCluster, put_tenant, wait_until};
+
+const FIVE: [&str; 5] = ["n1", "n2", "n3", "n4", "n5"];
+
+/// Waits until one of `nodes` leads, and writes there.
+async fn write_among(cluster: &TestCluster, nodes: &[&str]) {
+    wait_until("a new leader", || nodes.iter().any(|name| cluster.nodes[*name].check_writable().is_ok()))
+        .await;
+    cluster.put("after").await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_leader_whose_responses_come_late_is_replaced() {
+    let mut cluster = TestCluster::linked(|_| {}).await;
+    cluster.make_leader("n1").await;
+    for follower in ["n2", "n3"] {
+        cluster
+            .link("n1", follower)
+            .shape
+            .send_modify(|shape| shape.response_delay = Duration::from_millis(400));
+        cluster
+            .link(follower, "n1")
+            .shape
+            .send_modify(|shape| shape.response_delay = Duration::from_millis(400));
+    }
+    write_among(&cluster, &["n2", "n3"]).await;
+    cluster.stop_all().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_leader_that_one_of_five_voters_hears_is_replaced() {
+    let mut cluster = TestCluster::linked_nodes(&FIVE, |_| {}).await;
+    cluster.make_leader("n1").await;
+    cluster.stop("n5").await;
+    for (from, to) in [("n1", "n3"), ("n3", "n1"), ("n1", "n4"), ("n4", "n1")] {
+        cluster.link(from, to).open.send_replace(false);
+    }
+    write_among(&cluster, &["n2", "n3", "n4"]).await;
+    cluster.stop_all().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_follower_of_a_leader_without_a_quorum_reports_none_until_a_majority_is_back() {
+    let mut cluster = TestCluster::formed(&FIVE).await;
+    cluster.make_leader("n1").await;
+    for name in ["n3", "n4", "n5"] {
+        cluster.stop(name).await;
+    }
+    // For longer than a leader that tried again by the clock would be silent.
+    let mut last_quorum = Instant::now();
+    let began = last_quorum;
+    while last_quorum.elapsed() < Duration::from_secs(4) {
+        if cluster.nodes["n2"].status().await.raft.quorum_ok {
+            last_quorum = Instant::now();
+        }
+        assert!(began.elapsed() < Duration::from_secs(60), "n2 keeps reporting a quorum");
+        tokio::time::sleep(Duration::from_millis(10)).await;
+    }
+    cluster.start("n3").await;
+    cluster.put_everywhere("after").await;
+    cluster.stop_all().await;
+}
+
+fn patient(settings: &mut NodeSettings) {
+    settings.write_timeout = Duration::from_secs(60);
+}
+
+/// Writes one entry of this size, and returns its index.
+async fn write_large(leader: &Node, bytes: usize) -> Option<u64> {
+    let mut envelope = put_tenant("large");
+    envelope.request_id = "r".repeat(bytes);
+    leader.propose(envelope).await.ok().map(|written| written.index)
+}
+
+/// The entry takes 4 s, which is longer than a leader without responses would last.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_large_entry_is_committed_over_links_of_one_megabit() {
+    let mut cluster = TestCluster::linked(patient).await;
+    for link in cluster.links.values() {
+        link.shape.send_modify(|shape| shape.bytes_per_second = Some(125_000));
+    }
+    // A busy machine can cause an election by itself, so one attempt of several must go through.
+    let mut written = None;
+    for _ in 0..3 {
+        let leader = cluster.leader().await;
+        written = write_large(&cluster.nodes[&leader], 500_000).await;
+        if written.is_some() {
+            break;
+        }
+    }
+    assert!(written.is_some());
+    cluster.put_everywhere("after").await;
+    cluster.stop_all().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_follower_catches_up_over_a_link_of_one_megabit() {
+    let mut cluster = TestCluster::linked(patient).await;
+    cluster.make_leader("n1").await;
+    cluster.connect("n3", false);
+    let mut written = 0;
+    while written < 12 {
+        let leader = cluster.leader().await;
+        written += usize::from(write_large(&cluster.nodes[&leader], 50_000).await.is_some());
+    }
+    for from in &NAMES[..2] {
+        cluster.link(from, "n3").shape.send_modify(|shape| shape.bytes_per_second = Some(125_000));
+    }
+    cluster.connect("n3", true);
+    cluster.put_everywhere("after").await;
+    cluster.stop_all().await;
+}
