@@ -5,6 +5,7 @@
 //! down by itself. Here such a leader sends no append, snapshot or process heartbeat until the others have had time
 //! to elect. It resumes when a majority responds in time again, unless it has heard of a new leader by then.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use openraft::{ServerState, Vote};
@@ -28,13 +29,16 @@ pub(crate) async fn silence_leader_without_quorum(
     let cycle = async {
         loop {
             let vote = wait_for_lost_quorum(&running, timers).await;
+            if quorum_awaits_snapshot(&running, &mut voters).await {
+                continue;
+            }
             let term = vote.leader_id.term;
             tracing::warn!(term, "this leader has no quorum; it falls silent so that the others can elect");
             metrics::counter!("hellojohn_raft_quorum_losses_total").increment(1);
             running.gate.close(vote);
             let earliest_end = Instant::now() + timers.shortest_silence();
             while running.raft.metrics().borrow().vote == vote {
-                if Instant::now() >= earliest_end && voters.reaches_majority().await {
+                if Instant::now() >= earliest_end && voters.reaches_majority(&BTreeSet::new()).await {
                     tracing::info!(term, "a majority responds again; this leader resumes");
                     break;
                 }
@@ -44,6 +48,17 @@ pub(crate) async fn silence_leader_without_quorum(
         }
     };
     stop.run_until_cancelled(cycle).await;
+}
+
+/// Whether a majority responds, but only with a voter that needs a snapshot. openraft counts no response of that voter
+/// until it has the whole snapshot, and each new leader would begin the transfer anew.
+async fn quorum_awaits_snapshot(running: &RaftInstance, voters: &mut PreVoteClient) -> bool {
+    let metrics = running.metrics();
+    let behind = metrics.replication.iter().flatten().filter(|(_, matched)| **matched < metrics.purged);
+    let behind: BTreeSet<u64> = behind.map(|(id, _)| *id).collect();
+    !behind.is_empty()
+        && voters.reaches_majority(&BTreeSet::new()).await
+        && !voters.reaches_majority(&behind).await
 }
 
 /// Waits until this node has led without a quorum for [`RaftTimers::quorum_patience`], and returns its vote.

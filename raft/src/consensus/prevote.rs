@@ -53,15 +53,16 @@ impl PreVoteClient {
 
     /// Whether a majority, including this node, would vote for it.
     pub(crate) async fn could_win(&mut self) -> bool {
-        self.ask_majority(|answer| answer.granted).await
+        self.ask_majority(|_, answer| answer.granted).await
     }
 
-    /// Whether a majority, including this node, responds at all.
-    pub(crate) async fn reaches_majority(&mut self) -> bool {
-        self.ask_majority(|_| true).await
+    /// Whether a majority, including this node, responds at all. The voters `without` do not count.
+    pub(crate) async fn reaches_majority(&mut self, without: &BTreeSet<u64>) -> bool {
+        self.ask_majority(|id, _| !without.contains(&id)).await
     }
 
-    async fn ask_majority(&mut self, counts: fn(&PreVoteAnswer) -> bool) -> bool {
+    async fn ask_majority(&mut self, counts: impl Fn(u64, &PreVoteAnswer) -> bool) -> bool {
+        let counts = &counts;
         let last_log_id = self.raft.data_metrics().borrow().last_log;
         let (configs, own, others) = self.voters();
         let question = PreVote { last_log_id };
@@ -73,7 +74,7 @@ impl PreVoteClient {
         let mut answers: FuturesUnordered<_> = peers
             .map(|(id, peer)| {
                 self.ask(peer, &question)
-                    .map(move |answer| (id, answer.is_some_and(|answer| counts(&answer))))
+                    .map(move |answer| (id, answer.is_some_and(|answer| counts(id, &answer))))
             })
             .collect();
         let mut granted = BTreeSet::from([own]);

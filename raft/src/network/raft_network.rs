@@ -273,7 +273,7 @@ where
         option: RPCOption,
     ) -> Result<InstallSnapshotResponse<u64>, RPCError<u64, C::Node, RaftError<u64, InstallSnapshotError>>>
     {
-        // Waits instead of failing, because the quorum may need this follower, and openraft would begin anew.
+        // Waits instead of failing, because openraft would read the whole snapshot again and again.
         self.gate.wait_until_open(rpc.vote).await;
         let payload = encode_chunk(rpc);
         let call = (&self.connections.bulk, RpcKind::InstallSnapshot, RPCTypes::InstallSnapshot);

@@ -18,7 +18,7 @@ use super::entry_sender::FollowerProgress;
 /// The largest append that shares the connections of the heartbeats. At 1 Mbit/s, it delays them by 0.13 s.
 const SMALL_APPEND_BYTES: usize = 16 * 1024;
 
-/// The time limit of a large append allows for this rate, which is a little below 1 Mbit/s.
+/// The time limit of an append allows for this rate, which is a little below 1 Mbit/s.
 const SLOWEST_BYTES_PER_MILLI: usize = 100;
 
 /// Whether an append of this size goes over the connection for bulk data.
@@ -34,8 +34,8 @@ pub(super) struct PeerConnections {
     pub(super) append: HedgedClient,
     pub(super) vote: PeerClient,
     pub(super) bulk: PeerClient,
-    /// Large appends in a row that have timed out.
-    bulk_timeouts: AtomicU32,
+    /// Large appends in a row that have failed.
+    failed_transfers: AtomicU32,
     /// Why calls have failed since the peer's last answer.
     pub(super) failures: LoggedReasons,
     /// What this node, as leader, knows about the peer's log, and the append in progress.
@@ -51,31 +51,47 @@ impl PeerConnections {
             append,
             vote,
             bulk,
-            bulk_timeouts: AtomicU32::new(0),
+            failed_transfers: AtomicU32::new(0),
             failures: LoggedReasons::default(),
             progress: watch::Sender::default(),
             acknowledged: Mutex::default(),
         }
     }
 
-    /// Sends an append with entries. A large one gets time for its size on top of `within`, and twice as much after
-    /// each timeout.
+    /// Sends an append with entries. It gets time for its size on top of `within`, and a large one twice as much after
+    /// each failure.
     pub(super) async fn send_entries(
         &self,
         payload: Bytes,
         within: Duration,
     ) -> Result<Bytes, PeerCallError> {
-        if !is_bulk(payload.len()) {
-            return self.append.call(RpcKind::Append, payload, within).await;
-        }
-        let travel = u64::try_from(payload.len() / SLOWEST_BYTES_PER_MILLI).unwrap_or(u64::MAX);
-        let timeouts = self.bulk_timeouts.swap(0, Ordering::Relaxed);
-        let limit = (within + Duration::from_millis(travel)).saturating_mul(2_u32.saturating_pow(timeouts));
-        let answer = self.bulk.call(RpcKind::Append, payload, limit.min(FRAME_TIMEOUT)).await;
-        if answer == Err(PeerCallError::Timeout) {
-            self.bulk_timeouts.store(timeouts.saturating_add(1), Ordering::Relaxed);
+        let (bytes, failures) = (payload.len(), self.failed_transfers.load(Ordering::Relaxed));
+        let limit = within
+            + Duration::from_millis(u64::try_from(bytes / SLOWEST_BYTES_PER_MILLI).unwrap_or(u64::MAX));
+        let answer = if is_bulk(bytes) {
+            let limit = limit.saturating_mul(2_u32.saturating_pow(failures)).min(FRAME_TIMEOUT);
+            self.bulk.call(RpcKind::Append, payload, limit).await
+        } else {
+            self.append.call(RpcKind::Append, payload, limit).await
+        };
+        match &answer {
+            Ok(_) => self.failed_transfers.store(0, Ordering::Relaxed),
+            // The heartbeats notice that.
+            Err(PeerCallError::Unreachable { .. }) => {}
+            Err(error) if is_bulk(bytes) => {
+                if failures == 0 {
+                    tracing::warn!(peer = self.bulk.name(), bytes, %error, "a large append has failed");
+                }
+                self.failed_transfers.store(failures.saturating_add(1), Ordering::Relaxed);
+            }
+            Err(_) => {}
         }
         answer
+    }
+
+    /// Whether a large append has failed since the last append that arrived.
+    pub(super) fn has_failed_transfer(&self) -> bool {
+        self.failed_transfers.load(Ordering::Relaxed) > 0
     }
 
     /// Index of the last entry that the peer has acknowledged under this vote.

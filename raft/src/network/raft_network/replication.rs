@@ -27,7 +27,7 @@ use super::{PeerLink, fewer_entries};
 /// leader.
 pub const FRESHNESS_DIVISOR: u32 = 12;
 
-/// During a transfer, a call waits for this fraction of its time limit before it sends a heartbeat.
+/// During a transfer, a call takes at least this fraction of its time limit, because openraft repeats it at once.
 const PAUSE_DIVISOR: u32 = 6;
 
 /// Time limit for telling a peer that it is refused.
@@ -39,19 +39,24 @@ impl PeerLink {
     /// Carries out one call of openraft, whose time limit is `within`.
     pub(super) async fn append<C>(
         &self,
-        rpc: AppendEntriesRequest<C>,
+        mut rpc: AppendEntriesRequest<C>,
         within: Duration,
     ) -> AppendOutcome<C::Node>
     where
         C: RaftTypeConfig<NodeId = u64>,
     {
         self.connections.progress.send_if_modified(|progress| progress.record_call(rpc.vote, within));
+        // A partial success needs an entry that the follower has, so the first one of the log travels alone.
+        let is_cut = rpc.prev_log_id.is_none() && rpc.entries.drain(rpc.entries.len().min(1)..).count() > 0;
         let ids: Vec<LogId<u64>> = rpc.entries.iter().map(|entry| *entry.get_log_id()).collect();
         let Some(last) = ids.last().copied() else { return self.send_heartbeat(rpc, within).await };
         let heartbeat = AppendEntriesRequest::<C> { entries: Vec::new(), ..rpc };
         tokio::select! {
             biased;
-            outcome = self.replicate(rpc, last, within) => outcome,
+            outcome = self.replicate(rpc, last, within) => match outcome? {
+                AppendEntriesResponse::Success if is_cut => Ok(AppendEntriesResponse::PartialSuccess(Some(last))),
+                response => Ok(response),
+            },
             outcome = self.send_heartbeat_during_transfer(heartbeat, &ids, within) => outcome,
         }
     }
@@ -110,14 +115,15 @@ impl PeerLink {
         C: RaftTypeConfig<NodeId = u64>,
     {
         self.wait_for(|progress| progress.sending.is_some_and(is_bulk)).await;
-        sleep(within / PAUSE_DIVISOR).await;
         let acknowledged = self.connections.acknowledged(heartbeat.vote);
         let matched =
             ids.iter().rfind(|id| Some(id.index) <= acknowledged).copied().or(heartbeat.prev_log_id);
         heartbeat.prev_log_id = matched;
-        match self.send_heartbeat(heartbeat, within).await? {
-            // openraft takes no success without an entry.
-            AppendEntriesResponse::Success if matched.is_none() => {
+        let (response, ()) =
+            tokio::join!(self.send_heartbeat(heartbeat, within), sleep(within / PAUSE_DIVISOR));
+        match response? {
+            // A leader whose entries do not get through must lose its quorum, although its heartbeats do.
+            AppendEntriesResponse::Success if matched.is_none() || self.connections.has_failed_transfer() => {
                 Err(self.rpc_error(&PeerCallError::Timeout, RPCTypes::AppendEntries, within))
             }
             AppendEntriesResponse::Success => Ok(AppendEntriesResponse::PartialSuccess(matched)),

@@ -1,8 +1,9 @@
 //! Links with a long delay or little bandwidth, and leaders that only some voters hear.
 
+use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
-use hellojohn_raft::{Node, NodeSettings};
+use hellojohn_raft::{Node, NodeSettings, NodeStatus};
 
 use crate::harness::{NAMES, TestCluster, put_tenant, wait_until};
 
@@ -113,6 +114,47 @@ async fn a_follower_catches_up_over_a_link_of_one_megabit() {
         cluster.link(from, "n3").shape.send_modify(|shape| shape.bytes_per_second = Some(125_000));
     }
     cluster.connect("n3", true);
+    cluster.put_everywhere("after").await;
+    cluster.stop_all().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_leader_reports_for_how_long_a_follower_has_lacked_an_entry() {
+    let mut cluster = TestCluster::formed(&NAMES).await;
+    cluster.stop("n3").await;
+    cluster.put("missed").await;
+    let lag_of_n3 = |all: &BTreeMap<String, NodeStatus>| {
+        let peers = all.values().flat_map(|status| &status.raft.peers);
+        peers.filter(|peer| peer.id == "n3" && peer.votes).find_map(|peer| peer.lag_time)
+    };
+    cluster.wait_for_all("a lag", |all| lag_of_n3(all) > Some(Duration::from_secs(1))).await;
+    cluster.start("n3").await;
+    cluster.wait_for_all("no lag", |all| lag_of_n3(all) == Some(Duration::ZERO)).await;
+    cluster.stop_all().await;
+}
+
+/// The snapshot takes several times as long as a leader without a quorum lasts.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_leader_stays_while_its_quorum_waits_for_a_snapshot() {
+    let mut cluster = TestCluster::linked_nodes(&FIVE, patient).await;
+    cluster.make_leader("n1").await;
+    cluster.stop("n5").await;
+    let missed = cluster.put("missed").await;
+    let mut written = 0;
+    for name in &FIVE[..2] {
+        while cluster.nodes[*name].status().await.raft.purged_index <= missed {
+            assert!(written < 4_000, "the log was never purged");
+            cluster.put(&format!("tenant-{written}")).await;
+            written += 1;
+        }
+    }
+    let bytes = u32::try_from(cluster.nodes["n1"].archive().await.unwrap().1.len()).unwrap();
+    for from in &FIVE[..2] {
+        cluster.link(from, "n5").shape.send_modify(|shape| shape.bytes_per_second = Some(bytes / 6));
+    }
+    cluster.stop("n3").await;
+    cluster.stop("n4").await;
+    cluster.start("n5").await;
     cluster.put_everywhere("after").await;
     cluster.stop_all().await;
 }

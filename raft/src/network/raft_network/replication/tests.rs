@@ -79,7 +79,7 @@ async fn follower(late: Late) -> (Arc<SlowFollower>, PeerServer, PeerLink) {
     (follower, server, link)
 }
 
-/// Long enough for a heartbeat on a busy machine. A sixth of it passes before one is sent.
+/// Long enough for a heartbeat on a busy machine. A call takes a sixth of it during a transfer.
 const LIMIT: Duration = Duration::from_secs(6);
 
 #[tokio::test]
@@ -95,10 +95,21 @@ async fn a_large_append_outlives_its_call_and_travels_once_while_heartbeats_go_o
 
 /// openraft would panic at a partial success without an entry.
 #[tokio::test]
-async fn the_transfer_of_the_first_entries_of_the_log_reports_no_partial_success() {
+async fn the_first_entry_of_the_log_travels_alone() {
+    let (follower, _server, link) = follower(Late::Entries).await;
+    let first = || AppendEntriesRequest { prev_log_id: None, ..request(0, 0..3) };
+    assert!(matches!(link.append(first(), LIMIT).await, Err(RPCError::Timeout(_))));
+    follower.released.send_replace(true);
+    assert_eq!(link.append(first(), LONG).await.unwrap(), AppendEntriesResponse::PartialSuccess(Some(id(0))));
+    assert_eq!(*follower.received.lock().unwrap(), [0]);
+}
+
+#[tokio::test]
+async fn heartbeats_report_no_success_after_a_transfer_has_failed() {
     let (_follower, _server, link) = follower(Late::Entries).await;
-    let first = AppendEntriesRequest { prev_log_id: None, ..request(0, 0..2) };
-    assert!(matches!(link.append(first, LIMIT).await, Err(RPCError::Timeout(_))));
+    let payload = encode_json(&request(4, [5])).unwrap();
+    assert_eq!(link.connections.send_entries(payload, Duration::ZERO).await, Err(PeerCallError::Timeout));
+    assert!(matches!(link.append(request(4, [5]), LIMIT).await, Err(RPCError::Timeout(_))));
 }
 
 #[tokio::test]
