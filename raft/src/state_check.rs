@@ -225,7 +225,12 @@ pub(crate) async fn compare_until_outvoted(node: &Node, running: &RaftInstance, 
         check.rest(REST).await;
     }
     check.forget();
-    let last_on_disk = running.metrics().last_log_index.unwrap_or(0);
+    // No majority can contradict the only voter.
+    let metrics = running.metrics();
+    if metrics.membership_config.membership().voter_ids().eq([metrics.id]) {
+        check.release();
+    }
+    let last_on_disk = metrics.last_log_index.unwrap_or(0);
     let mut rest = FIRST;
     loop {
         let is_held = check.is_held();

@@ -260,3 +260,19 @@ async fn a_leader_reports_which_clock_is_hours_off() {
         .await;
     cluster.stop_all().await;
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_only_voter_waits_for_no_comparison_after_a_restart() {
+    let mut cluster = TestCluster::formed(&["n1"]).await;
+    cluster.stop_all().await;
+    cluster.start_all().await;
+    cluster.wait_for("n1", "its state", |status| status.caught_up).await;
+    // Counts responses, because a busy machine delays them too. The whole wait of 5 s would give 250.
+    let mut held = 0;
+    while cluster.nodes["n1"].status().await.awaits_comparison {
+        held += 1;
+        tokio::time::sleep(Duration::from_millis(20)).await;
+    }
+    assert!(held < 100, "{held}");
+    cluster.stop_all().await;
+}
