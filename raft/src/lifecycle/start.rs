@@ -7,6 +7,7 @@ use std::sync::Arc;
 use hellojohn_control::{FORMAT, Timestamp};
 use tokio_util::task::TaskTracker;
 
+use super::disk_check::explain_other_name;
 use super::state::LifecycleState;
 use super::supervisor;
 use crate::durable;
@@ -71,19 +72,19 @@ pub(crate) struct OpenDisk {
 }
 
 async fn open_disk(settings: &NodeSettings) -> Result<OpenDisk, NodeStartError> {
-    let (name, root) = (settings.name.clone(), settings.root.clone());
-    let (fingerprints, now) = (settings.fingerprints.clone(), settings.now.now());
-    let secondary = settings.secondary_fingerprints.clone();
+    let (settings, now) = (settings.clone(), settings.now.now());
     tokio::task::spawn_blocking(move || {
+        let NodeSettings { name, root, fingerprints, secondary_fingerprints: secondary, .. } = &settings;
         let raft_dir = root.join("raft");
         durable::create_dir_all_durably(&raft_dir)?;
         let recorded = format_age::read(&raft_dir, now);
-        let identity = IdentityStore::load_or_create(&raft_dir, &name)?;
+        let identity = IdentityStore::load_or_create(&raft_dir, name)
+            .map_err(|error| explain_other_name(error, &settings, &std::env::temp_dir()))?;
         let format_known_since = recorded.unwrap_or(now);
         format_age::write(&raft_dir, format_known_since);
-        let master_keys_recorded = master_keys::check(&raft_dir, &fingerprints, secondary.as_ref())?;
+        let master_keys_recorded = master_keys::check(&raft_dir, fingerprints, secondary.as_ref())?;
         let state = LifecycleState::of(identity.identity()).map_err(NodeStartError::Storage)?;
-        let orphaned = state == LifecycleState::Pristine && has_foreign_files(&root)?;
+        let orphaned = state == LifecycleState::Pristine && has_foreign_files(root)?;
         Ok(OpenDisk { raft_dir, identity, state, orphaned, master_keys_recorded, format_known_since })
     })
     .await

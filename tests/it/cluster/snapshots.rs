@@ -270,10 +270,16 @@ async fn a_single_node_is_made_from_a_copy_of_a_members_raft_directory() {
         assert_eq!(checked.status.code(), Some(exit), "{checked:?}");
         assert!(String::from_utf8_lossy(&checked.stdout).contains(words), "{checked:?}");
     }
-    start_on(&mut cluster, "node3", &root, &[("CLUSTER_MODE", "off")]);
-    let mut refused = cluster.processes.remove("node3").unwrap();
-    assert!(refused.wait(crate::harness::cluster::PATIENCE).is_some());
-    assert!(refused.log_text().contains("cluster snapshot restore --from-dir DIR --data NEW"));
+    // An operator who tries a copy on a single node usually sets no name.
+    for name in ["node3", ""] {
+        let mut env = cluster.env("node3");
+        env.extend(
+            [("CLUSTER_MODE", "off"), ("NODE_ID", name)].map(|(name, value)| (name.into(), value.into())),
+        );
+        let refused = run(&["--env", "serve"], &env);
+        let said = String::from_utf8_lossy(&refused.stderr);
+        assert!(said.contains("cluster snapshot restore --from-dir DIR --data NEW"), "{refused:?}");
+    }
 
     let copy: PathBuf = cluster.dir.path().join("copy");
     let copied =
