@@ -9,7 +9,7 @@ server:
   # SERVER_ADDR; default: :8080
   addr: ":8080"
   # The URL at which users and applications reach hellojohn, without a trailing slash. Behind a load balancer
-  # or reverse proxy, give its URL.
+  # or reverse proxy, give its URL. Without it, the nodes of a new cluster use their global issuer.
   # SERVER_PUBLIC_URL; default: http://localhost:PORT, or https with a certificate
   public_url:
   # The certificate chain of the public listener, as a path or inline PEM. Without it, the listener serves

@@ -25,7 +25,7 @@ use tokio::runtime::Handle;
 use tokio_util::sync::CancellationToken;
 
 use super::services::{ServiceInputs, Services};
-use super::{BootError, languages, raft};
+use super::{BootError, ConfigReader, languages, raft};
 
 /// How long databases get to finish at the end.
 const CLOSE: Duration = Duration::from_secs(5);
@@ -61,8 +61,12 @@ pub struct Assembled {
     hashes: Arc<HashPool>,
 }
 
-/// Builds a node from its configuration and starts its control plane.
-pub async fn assemble(config: Arc<Config>, process: &ProcessHandles) -> Result<Assembled, BootError> {
+/// Builds a node from its configuration and starts its control plane. `reader` completes a missing public URL.
+pub async fn assemble(
+    config: Arc<Config>,
+    reader: Option<ConfigReader>,
+    process: &ProcessHandles,
+) -> Result<Assembled, BootError> {
     let clock: Arc<dyn Clock> = Arc::new(SystemClock);
     let rng: Arc<dyn Rng> = Arc::new(OsRng);
     let read = Arc::clone(&config);
@@ -84,6 +88,7 @@ pub async fn assemble(config: Arc<Config>, process: &ProcessHandles) -> Result<A
 
     let settings = raft::settings(&config, &signing, &secretbox, Arc::clone(&clock)).await?;
     let node = process.raft.spawn(Node::start(settings)).await??;
+    let config = super::public_url::with_cluster_default(config, &node, reader).await;
     let plane = ControlPlane::new(node.clone(), Arc::clone(&clock));
 
     let marker = OAuthService::marker(&config.keys.secretbox_keys())?;

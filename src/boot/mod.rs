@@ -13,6 +13,7 @@ pub mod listeners;
 mod node_list;
 pub mod private_postgres;
 mod process_metrics;
+mod public_url;
 mod raft;
 mod released_log_targets;
 pub mod run;

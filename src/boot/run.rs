@@ -161,7 +161,7 @@ async fn serve(
         Some(settings) => Some(Listener::bind(settings).await?),
         None => None,
     };
-    let assembled = assemble(Arc::clone(&config), &process).await?;
+    let assembled = assemble(Arc::clone(&config), reader.clone(), &process).await?;
     // A node that has answered a request must stop in order, so the handlers come first.
     let started = Signals::install().map_err(BootError::Signals).and_then(|signals| {
         start(&config, &process, &life, &assembled, public, metrics, filled)?;

@@ -41,8 +41,10 @@ impl Serve {
 
 fn config_reader(context: &CommandContext<'_>) -> ConfigReader {
     let (options, env, directory) = (context.options.clone(), context.env.clone(), context.directory.clone());
-    ConfigReader(Arc::new(move || {
-        Ok(load_config(&config::gather(options.clone(), env.clone(), &directory)?)?.config)
+    ConfigReader(Arc::new(move |flags| {
+        let mut inputs = config::gather(options.clone(), env.clone(), &directory)?;
+        inputs.flags.extend(flags);
+        Ok(load_config(&inputs)?.config)
     }))
 }
 

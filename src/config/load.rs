@@ -91,6 +91,8 @@ pub struct Config {
     pub server: ServerConfig,
     /// Whether `jwt.issuer` is only this node's listener, because neither it nor `server.public_url` is set.
     pub issuer_is_default: bool,
+    /// Whether this is a member of a cluster, and `server.public_url` is not set.
+    pub lacks_public_url: bool,
     /// Issuer and lifetimes of tokens.
     pub jwt: JwtConfig,
     /// Master keys.
@@ -338,8 +340,20 @@ fn read(intake: &mut SectionReader<'_>) -> Option<Config> {
     if let Some(flags) = &flags {
         flags.validate(intake);
     }
+    let lacks_public_url = embedded && !intake.is_given("server.public_url");
+    let nodes = cluster
+        .as_ref()
+        .and_then(|cluster| cluster.embedded.as_ref())
+        .map_or(1, |embedded| embedded.nodes.len());
+    if lacks_public_url && nodes > 1 {
+        intake.warn(
+            "server.public_url",
+            "is not set, so links in emails and logins at identity providers may depend on one node; give the URL of the load balancer",
+        );
+    }
     Some(Config {
         server: server?,
+        lacks_public_url,
         issuer_is_default: !intake.is_given("jwt.issuer") && !intake.is_given("server.public_url"),
         jwt: jwt?,
         keys: keys?,

@@ -64,6 +64,9 @@ pub const SCIM_PROFILES_FORMAT: u16 = 8;
 /// The first format with what a product for companies needs, such as hooks and the keys of organizations.
 pub const PRODUCTS_FORMAT: u16 = 8;
 
+/// In a cluster that began with this format or a later one, the default of the public URL is the global issuer.
+pub const SHARED_URL_FORMAT: u16 = 9;
+
 /// The format of the first published release. A cluster below it was just formed, and no older release exists to which
 /// its nodes could go back.
 pub const FIRST_PUBLISHED_FORMAT: u16 = REGISTRATION_FORMAT;

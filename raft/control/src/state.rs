@@ -53,6 +53,11 @@ impl Formation {
         self.format < crate::FIRST_PUBLISHED_FORMAT
     }
 
+    /// Whether nodes without a configured public URL use the global issuer.
+    pub fn shares_public_url(&self) -> bool {
+        self.is_new() || self.published_format >= crate::format::SHARED_URL_FORMAT
+    }
+
     /// The defaults of new tenants, unless the installation says otherwise.
     pub fn client_defaults(&self) -> ClientDefaults {
         if self.published_format >= APPLICATIONS_FORMAT {

@@ -20,7 +20,7 @@ section! {
         /// Where the public listener binds: `host:port`, or `:port` for every interface.
         addr: ListenAddr = Literal(":8080"), env ["SERVER_ADDR"], Public, net::listen_addr;
         /// The URL at which users and applications reach hellojohn, without a trailing slash. Behind a load balancer or
-        /// reverse proxy, give its URL.
+        /// reverse proxy, give its URL. Without it, the nodes of a new cluster use their global issuer.
         public_url: BaseUrl = Derived("http://localhost:PORT, or https with a certificate", default_public_url),
             env ["SERVER_PUBLIC_URL"], Public, url::base_url;
         /// The certificate chain of the public listener, as a path or inline PEM. Without it, the listener serves plain

@@ -4,9 +4,11 @@ use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use serde_json::{Value, json};
 
+use super::dead_peer::warnings;
 use super::{login, person, wait_everywhere, with_acme};
 use crate::harness::api::NodeAnswer;
 use crate::harness::cluster::{NAMES, ProcessCluster};
+use crate::harness::process::run;
 
 fn part(token: &str, index: usize) -> Value {
     serde_json::from_slice(&URL_SAFE_NO_PAD.decode(token.split('.').nth(index).unwrap()).unwrap()).unwrap()
@@ -98,7 +100,7 @@ async fn a_global_tenant_has_no_discovery_of_its_own_and_serves_the_global_keys(
     assert_eq!(api.get("/.well-known/jwks/nobody.json").await.expect(404).code(), "tenant_not_found");
 }
 
-/// The issuer stays when the list changes, because tokens and applications have it.
+/// The issuer stays when the list changes, because tokens and applications have it. It is the public URL too.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn nodes_without_an_issuer_agree_on_one_for_good_and_others_do_not_form() {
     let mut cluster = ProcessCluster::prepare_without_database();
@@ -134,5 +136,13 @@ async fn nodes_without_an_issuer_agree_on_one_for_good_and_others_do_not_form() 
         let discovery = cluster.api(name).get("/.well-known/openid-configuration").await.expect(200);
         assert_eq!(discovery.json()["issuer"], first, "{name}");
         cluster.api(name).bearer(&token).get("/v1/admin/tenants").await.expect(200);
+        assert_eq!(public_url(&cluster, name).await, first, "{name}");
+        assert!(!warnings(&cluster.ready(name).await).contains(&"public_url_missing"), "{name}");
     }
+    let checked = run(&["--env", "config", "check"], &cluster.env("node2"));
+    assert!(String::from_utf8_lossy(&checked.stdout).contains("server.public_url"), "{checked:?}");
+}
+
+pub(super) async fn public_url(cluster: &ProcessCluster, name: &str) -> Value {
+    cluster.api(name).get("/openapi.json").await.expect(200).json()["servers"][0]["url"].clone()
 }

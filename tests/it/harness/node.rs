@@ -171,7 +171,7 @@ impl TestNode {
         let root = memory_directory();
         let process = process_handles();
         let stop = process.stop.clone();
-        let assembled = assemble(Arc::new(config(root.path(), extra)), &process).await.unwrap();
+        let assembled = assemble(Arc::new(config(root.path(), extra)), None, &process).await.unwrap();
         // Only a process has the task that checks it.
         assembled.services.schema.set(None);
         let gate = Arc::new(assembled.services.state.control_plane.clone());

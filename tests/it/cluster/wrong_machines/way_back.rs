@@ -4,12 +4,25 @@ use serde_json::Value;
 
 use super::{ANN, Production};
 use crate::cluster::backups::path_in;
+use crate::cluster::dead_peer::warnings;
+use crate::cluster::issuer::public_url;
 use crate::cluster::login;
 use crate::cluster::snapshots::json_output;
 use crate::harness::cluster::{NAMES, ProcessCluster};
 use crate::harness::process::run_build;
 
 const PREVIOUS: &str = "HELLOJOHN_PREVIOUS_BUILD";
+
+fn previous_build() -> Option<String> {
+    #[expect(clippy::disallowed_methods, reason = "a setting of the tests, not of the product")]
+    let previous = std::env::var(PREVIOUS).ok();
+    if previous.is_none() {
+        println!(
+            "SKIPPED: {PREVIOUS} is not set (`scripts/test --all mixed-releases` does that); no rollback was tested"
+        );
+    }
+    previous
+}
 
 /// A cluster whose database has got its owner, and whose nodes run the previous release again.
 struct RolledBack {
@@ -19,13 +32,7 @@ struct RolledBack {
 
 impl RolledBack {
     async fn start() -> Option<Self> {
-        #[expect(clippy::disallowed_methods, reason = "a setting of the tests, not of the product")]
-        let Ok(previous) = std::env::var(PREVIOUS) else {
-            println!(
-                "SKIPPED: {PREVIOUS} is not set (`scripts/test --all mixed-releases` does that); no rollback was tested"
-            );
-            return None;
-        };
+        let previous = previous_build()?;
         let mut cluster = ProcessCluster::prepare().await;
         let (direct, location) = (cluster.db.as_ref().unwrap().direct_dsn(), path_in(&cluster, "backups"));
         cluster.set("BACKUP_DSN", &direct);
@@ -108,4 +115,26 @@ async fn a_restore_of_a_snapshot() {
     rolled_back.production.destroy_disks();
     rolled_back.run(&["cluster", "snapshot", "restore", &file, "--data", &data, "--node", "node1"]);
     Box::pin(rolled_back.go_on_with(&["node1"])).await;
+}
+
+/// Passkeys and identity providers may have those URLs.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_upgraded_cluster_without_a_public_url_keeps_the_url_of_each_node_and_warns() {
+    let Some(previous) = previous_build() else { return };
+    let mut cluster = ProcessCluster::prepare_without_database();
+    cluster.set("SERVER_PUBLIC_URL", "");
+    NAMES.into_iter().for_each(|name| cluster.start_build(name, &previous));
+    for name in NAMES {
+        cluster.ready(name).await;
+    }
+    let before = public_url(&cluster, "node2").await;
+    for is_wiped in [false, true] {
+        cluster.stop("node2");
+        if is_wiped {
+            std::fs::remove_dir_all(cluster.root("node2")).unwrap();
+        }
+        cluster.start_node("node2");
+        assert!(warnings(&cluster.ready("node2").await).contains(&"public_url_missing"));
+        assert_eq!(public_url(&cluster, "node2").await, before, "wiped: {is_wiped}");
+    }
 }
