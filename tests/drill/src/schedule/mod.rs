@@ -179,6 +179,19 @@ mod tests {
         assert_ne!(steps(7, 100), steps(8, 100));
     }
 
+    /// `tests/scripts/smoke/random-faults` has chosen its seeds for these faults.
+    #[test]
+    fn the_first_steps_of_the_seeds_of_ci_are_pinned() {
+        let first = |seed| {
+            let faults: Vec<String> =
+                steps(seed, 1)[0].faults.iter().map(ScheduledFault::to_string).collect();
+            format!("{} voters: {}", Schedule::new(seed, None).voters, faults.join("; "))
+        };
+        assert_eq!(first(7672), "3 voters: slow the links from all to the leader to 400 ± 106 ms");
+        assert_eq!(first(1076), "5 voters: write 950 kB");
+        assert_eq!(first(3210), "4 voters: cut off the sender of the first final membership; remove node4");
+    }
+
     #[test]
     fn seeds_draw_every_kind_of_fault_and_every_size_of_cluster() {
         let faults = (0..20).flat_map(|seed| steps(seed, 50)).flat_map(|step| step.faults);
