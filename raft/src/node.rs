@@ -12,6 +12,7 @@ use futures::future::BoxFuture;
 use hellojohn_control::{Envelope, Image, Timestamp, View};
 use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
+use tokio::time::Instant;
 use tokio_util::task::TaskTracker;
 use uuid::Uuid;
 
@@ -328,6 +329,11 @@ impl Node {
         let mut peers = self.peer_statuses(&matched.collect());
         for peer in &mut peers {
             peer.lag = peer.matched_index.map(|index| last_log_index.saturating_sub(index));
+            peer.lag_time = peer.matched_index.map(|index| running.log_growth.lag(index, Instant::now()));
+            peer.votes = membership
+                .voter_ids()
+                .filter_map(|id| membership.get_node(&id))
+                .any(|voter| voter.name == peer.id);
         }
         status.raft = RaftStatus {
             num_peers: membership.nodes().count().saturating_sub(1),
@@ -355,7 +361,9 @@ impl Node {
                 addr: embedded.nodes.get(&id).unwrap_or_default(),
                 permanent_learner: self.shared.settings.is_permanent_learner(&id),
                 matched_index: matched.get(&id).copied(),
+                votes: false,
                 lag: None,
+                lag_time: None,
                 last_contact_ms: self.shared.contacts.age(&id).map(millis),
                 silence: self.shared.contacts.silence(&id),
                 clock_ahead_ms: self.shared.clocks.ahead_ms(&id),

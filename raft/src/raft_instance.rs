@@ -14,6 +14,7 @@ use tokio_util::task::TaskTracker;
 
 use crate::archive;
 use crate::consensus::core_watch::{self, CoreWatch};
+use crate::consensus::follower_lag::LogGrowth;
 use crate::consensus::linearizable_reads::ReadRounds;
 use crate::consensus::process_heartbeat::LastProcessHeartbeat;
 use crate::flush_watchdog::{FlushWatchdog, end_process};
@@ -58,6 +59,7 @@ pub(crate) struct RaftInstance {
     pub(crate) last_heartbeat: Arc<LastProcessHeartbeat>,
     /// Closed while this node leads without a quorum.
     pub(crate) gate: Arc<ReplicationGate>,
+    pub(crate) log_growth: LogGrowth,
     pub(crate) read_rounds: ReadRounds,
     flushes: Mutex<Option<FlushWatchdog>>,
     snapshots: SnapshotWriter,
@@ -185,6 +187,7 @@ impl RaftInstance {
             core_watch,
             last_heartbeat: Arc::default(),
             gate,
+            log_growth: LogGrowth::default(),
             read_rounds: ReadRounds::default(),
             flushes,
             snapshots: writer,

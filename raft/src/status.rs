@@ -30,10 +30,14 @@ pub struct PeerStatus {
     pub addr: String,
     /// Whether `CLUSTER_LEARNERS` names it.
     pub permanent_learner: bool,
+    /// Whether the Raft membership has it as a voter.
+    pub votes: bool,
     /// Last entry that the leader knows to be on the peer; `null` unless this node leads.
     pub matched_index: Option<u64>,
     /// Entries that the peer lacks; `null` unless this node leads.
     pub lag: Option<u64>,
+    /// For how long it has lacked the first of those; `None` unless this node leads.
+    pub lag_time: Option<Duration>,
     /// Milliseconds since the last message of the peer; `null` if there was none.
     pub last_contact_ms: Option<u64>,
     /// The same, or the time since this process started if there was none.

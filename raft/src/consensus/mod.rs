@@ -6,6 +6,7 @@
 pub(crate) mod check_quorum;
 pub(crate) mod core_watch;
 pub(crate) mod election;
+pub(crate) mod follower_lag;
 pub(crate) mod handover;
 mod leadership;
 pub(crate) mod linearizable_reads;

@@ -9,9 +9,9 @@ use tokio_util::sync::CancellationToken;
 use super::participation::{Participation, ParticipationOrigin};
 use super::{forming, joining, leaving, member};
 use crate::compaction::{self, CompactionLimits};
-use crate::consensus::check_quorum;
 use crate::consensus::election::{self, ElectionTimer};
 use crate::consensus::process_heartbeat;
+use crate::consensus::{check_quorum, follower_lag};
 use crate::membership;
 use crate::network::raft_network::PeerNetwork;
 use crate::node::Node;
@@ -137,6 +137,7 @@ async fn run_raft(
         timers,
         stop.clone(),
     ));
+    node.tasks.spawn(follower_lag::record_log_growth(Arc::clone(&running), stop.clone()));
     node.tasks.spawn(election::send_heartbeats(raft, timers.heartbeat, stop.clone()));
     node.tasks.spawn(membership::maintain_members(node.clone(), Arc::clone(&running), stop.clone()));
     node.tasks.spawn(super::issuer_check::warn_of_difference(

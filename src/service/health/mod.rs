@@ -8,6 +8,7 @@
 //! It may use `user_store` and `audit`. Must never depend on a login or another use case of users.
 
 pub mod clock_watch;
+mod cluster_warnings;
 pub mod heartbeats;
 pub mod lost_time;
 pub mod quorum_watch;
@@ -28,6 +29,7 @@ use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 
 use crate::health::clock_watch::ClockWatch;
+use crate::health::cluster_warnings::{public_url_warning, redundancy_warnings};
 use crate::health::heartbeats::HeartbeatWriter;
 use crate::health::lost_time::LostTimeService;
 use crate::health::quorum_watch::QuorumWatch;
@@ -138,6 +140,8 @@ pub struct NodeWatches {
     pub clock: Arc<ClockWatch>,
     pub heartbeats: Arc<HeartbeatWriter>,
     pub lost_time: Arc<LostTimeService>,
+    /// The public URL of a cluster member that has none configured.
+    pub default_public_url: Option<String>,
 }
 
 /// Checks the parts of the node. Cheap to clone.
@@ -259,8 +263,10 @@ impl HealthService {
             let leader = cluster.leader_id.as_deref().unwrap_or("nobody");
             failing.push(ReadinessFailure { code: "not_leader", detail: format!("the leader is {leader}") });
         }
-        let warnings =
-            self.0.watches.clock.warning().into_iter().chain(self.0.watches.lost_time.warnings()).collect();
+        let NodeWatches { clock, lost_time, default_public_url, .. } = &self.0.watches;
+        let mut warnings: Vec<_> = clock.warning().into_iter().chain(lost_time.warnings()).collect();
+        warnings.extend(redundancy_warnings(&cluster));
+        warnings.extend(default_public_url.as_ref().and_then(|url| public_url_warning(url, &view)));
         HealthReport { failing, warnings, database, database_reason, cache: self.cache(), keystore, cluster }
     }
 

@@ -1,8 +1,12 @@
 //! What a node logs and reports while its peers are down.
 
+use reqwest::Method;
+use serde_json::Value;
+
 use crate::harness::api::NodeAnswer;
 use crate::harness::cluster::ProcessCluster;
 use crate::harness::node::until;
+use crate::harness::process::run;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_dead_peer_is_logged_when_its_state_changes() {
@@ -48,4 +52,40 @@ async fn a_node_without_a_quorum_is_ready_unless_its_staleness_is_limited() {
     cluster.kill9("node2");
     cluster.env.remove("CLUSTER_MAX_STALENESS");
     cluster.restart("node1").await;
+}
+
+/// The codes of a node's warnings.
+pub(super) fn warnings(readiness: &Value) -> Vec<&str> {
+    let warnings = readiness["warnings"].as_array().into_iter().flatten();
+    warnings.filter_map(|warning| warning["code"].as_str()).collect()
+}
+
+/// Waits until a node leads, is ready and has exactly these warnings.
+async fn wait_for_warnings(cluster: &ProcessCluster, codes: &[&str]) {
+    until(&format!("the warnings {codes:?}"), || async {
+        let answer = cluster.readyz(cluster.leader().await).await;
+        answer.is_some_and(|answer| answer.status == 200 && warnings(&answer.json()) == codes)
+    })
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_leader_warns_of_a_silent_voter_and_of_a_node_that_does_not_vote() {
+    let (mut cluster, token) = ProcessCluster::start_without_database().await;
+    wait_for_warnings(&cluster, &[]).await;
+    cluster.kill9("node3");
+    wait_for_warnings(&cluster, &["voter_silent"]).await;
+    let status = run(&["--env", "cluster", "status", "--all"], &cluster.env("node1"));
+    assert!(
+        String::from_utf8_lossy(&status.stdout).contains("the voter node3 has not responded"),
+        "{status:?}"
+    );
+
+    until("the removal", || async {
+        let leader = cluster.api(cluster.leader().await).bearer(&token);
+        let removed = leader.try_send(Method::DELETE, "/v1/admin/cluster/members/node3", &[], None).await;
+        removed.is_some_and(|answer| answer.status < 300 || answer.status == 404)
+    })
+    .await;
+    wait_for_warnings(&cluster, &["node_not_voting"]).await;
 }

@@ -53,6 +53,12 @@ HellojohnPeerSilent:
     hellojohn_raft_peer_last_contact_seconds{instance="a", peer="b"}: '0+60x60'
     hellojohn_raft_peer_last_contact_seconds{instance="a", peer="c"}: '0+60x60'
     hellojohn_raft_peer_permanent_learner{instance="a", peer="c"}: '1x60'
+HellojohnPeerLags:
+  series: hellojohn_raft_peer_lag_seconds{instance="a", peer="b"}
+  quiet: '2x60'
+  firing: '60+60x60'
+  beside:
+    hellojohn_raft_peer_last_contact_seconds{instance="a", peer="b"}: '0x60'
 HellojohnClockOff:
   series: hellojohn_raft_peer_clock_ahead_seconds
   quiet: '0.5x60'

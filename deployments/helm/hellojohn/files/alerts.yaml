@@ -57,6 +57,12 @@ groups:
         for: 1m
         labels: { severity: warning }
         annotations: { summary: "The leader has not heard from {{ $labels.peer }} for {{ $value }} s" }
+      - alert: HellojohnPeerLags
+        # Only the leader knows it. A silent peer has an alert of its own.
+        expr: hellojohn_raft_peer_lag_seconds > 30 and hellojohn_raft_peer_last_contact_seconds <= 30
+        for: 2m
+        labels: { severity: warning }
+        annotations: { summary: "{{ $labels.peer }} is {{ $value | humanizeDuration }} behind the leader" }
       - alert: HellojohnClockOff
         # Only the leader knows it. Where every peer is off, it is the leader that is.
         expr: abs(hellojohn_raft_peer_clock_ahead_seconds) > 1

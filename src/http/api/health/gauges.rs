@@ -60,6 +60,8 @@ pub async fn publish(health: &HealthService, build: &BuildInfo) {
         // A node that no longer leads does not know the lag.
         metrics::gauge!("hellojohn_raft_peer_lag_entries", "peer" => peer.id.clone())
             .set(peer.lag.map_or(f64::NAN, number));
+        metrics::gauge!("hellojohn_raft_peer_lag_seconds", "peer" => peer.id.clone())
+            .set(peer.lag_time.map_or(f64::NAN, |lag| lag.as_secs_f64()));
         let ahead = peer.clock_ahead_ms.unwrap_or(0);
         let seconds = number(ahead.unsigned_abs()) / 1000.0;
         metrics::gauge!("hellojohn_raft_peer_clock_ahead_seconds", "peer" => peer.id.clone())
