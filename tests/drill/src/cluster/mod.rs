@@ -31,7 +31,7 @@ pub enum Wiring {
     Direct,
     /// A proxy on each link, which moves bytes.
     Proxied,
-    /// A proxy on each link, which moves messages and can lose single ones.
+    /// A proxy before each node, which moves messages and can lose single ones.
     Messages,
 }
 
@@ -49,7 +49,7 @@ pub struct DrillCluster {
 
 impl DrillCluster {
     /// Makes certificates, configuration and network below `work`, forms the cluster directly, and restarts it on the
-    /// wanted wiring: nodes that form a cluster must agree on the addresses, and every link has one of its own.
+    /// wanted wiring: nodes that form a cluster must agree on the addresses, and a proxy of bytes has one for each link.
     pub async fn start(
         mut settings: DrillSettings,
         place: NodePlacement,
@@ -83,18 +83,22 @@ impl DrillCluster {
 
     async fn wire(&mut self, wiring: Wiring) -> Result<(), String> {
         self.wiring = wiring;
-        for from in self.nodes() {
-            for to in self.nodes().filter(|to| *to != from) {
-                let (listen, target) = (self.net.proxy(from, to), self.net.raft(to));
+        for to in self.nodes() {
+            let mut to_node = Vec::new();
+            for from in self.nodes() {
+                let listen = self.net.proxy(if wiring == Wiring::Messages { to } else { from }, to);
                 if let Some(place) = self.settings.nodes.nodes.get_mut(name(to)) {
                     place.seen_at.insert(name(from), listen.clone());
                 }
-                let link = RaftLink { from, to, listen, target };
-                let links = self.net.links();
-                self.proxies.push(match wiring {
-                    Wiring::Messages => frames::proxy(&link, links, &self.settings.certificates(), 1).await?,
-                    Wiring::Direct | Wiring::Proxied => Proxy::of_bytes(&link, links).await?,
-                });
+                to_node.push(RaftLink { from, to, listen, target: self.net.raft(to) });
+            }
+            let links = self.net.links();
+            if wiring == Wiring::Messages {
+                self.proxies.push(frames::proxy(to_node, links, &self.settings.certificates()).await?);
+            } else {
+                for link in &to_node {
+                    self.proxies.push(Proxy::of_bytes(link, links).await?);
+                }
             }
         }
         Ok(())

@@ -8,10 +8,12 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures::FutureExt as _;
 use rustls::crypto::aws_lc_rs::default_provider;
 use rustls::pki_types::pem::PemObject as _;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName};
 use rustls::{ClientConfig, RootCertStore, ServerConfig};
+use serde_json::Value;
 use tokio::io::{AsyncRead, AsyncReadExt as _, AsyncWrite};
 use tokio::net::TcpStream;
 use tokio::time::timeout;
@@ -19,6 +21,7 @@ use tokio_rustls::{TlsAcceptor, TlsConnector};
 
 use super::links::Links;
 use super::proxy::{LinkDirection, Proxy, RaftLink, connect, read_and_deliver};
+use crate::cluster::settings::name;
 use crate::dice::Dice;
 
 const HANDSHAKE: Duration = Duration::from_secs(5);
@@ -27,7 +30,7 @@ const ALPN: &[u8] = b"hellojohn-peer/1";
 /// As large as the product's own limit.
 const MAX_FRAME: usize = 64 * 1024 * 1024;
 
-/// Both ends of TLS in the middle.
+/// Both ends of TLS in the middle, for the connections of one node to another.
 #[derive(Clone)]
 struct TlsEnds {
     near: TlsAcceptor,
@@ -35,20 +38,23 @@ struct TlsEnds {
     name: ServerName<'static>,
 }
 
-/// A proxy that counts messages. `certificates` is the directory with the certificates of all nodes.
-pub async fn proxy(link: &RaftLink, links: &Links, certificates: &Path, seed: u64) -> Result<Proxy, String> {
-    let ends = ends(link, certificates)?;
-    let (links, link_of) = (links.clone(), link.clone());
-    let mut connection = seed;
-    Proxy::start(link, move |stream| {
-        connection = connection.wrapping_add(1);
-        carry(stream, link_of.clone(), links.clone(), ends.clone(), connection)
+/// One proxy for all links to a node, which must have the same addresses. The hello tells who has dialled, so all
+/// nodes can have the same `CLUSTER_NODES`, which adding a member needs. `certificates` is their directory.
+pub async fn proxy(to_node: Vec<RaftLink>, links: &Links, certificates: &Path) -> Result<Proxy, String> {
+    let first = to_node.first().ok_or("a proxy needs a link")?.clone();
+    let with_ends = |link: RaftLink| Ok((ends(&link, certificates)?, link));
+    let senders: Arc<[(TlsEnds, RaftLink)]> =
+        to_node.into_iter().map(with_ends).collect::<Result<_, String>>()?;
+    let (links, mut connection) = (links.clone(), 1);
+    Proxy::start(&first, move |stream| {
+        connection += 1;
+        carry(stream, Arc::clone(&senders), links.clone(), connection).map(drop)
     })
     .await
 }
 
 fn ends(link: &RaftLink, certificates: &Path) -> Result<TlsEnds, String> {
-    let node = |number: usize| format!("node{}", number + 1);
+    let node = |number: usize| name(number).to_owned();
     let failed = |what: &str, error: String| format!("{what} in {}: {error}", certificates.display());
     let read = |name: String| {
         let (cert, key) =
@@ -84,19 +90,24 @@ fn ends(link: &RaftLink, certificates: &Path) -> Result<TlsEnds, String> {
     Ok(TlsEnds { near: TlsAcceptor::from(Arc::new(near)), far: TlsConnector::from(Arc::new(far)), name })
 }
 
-async fn carry(near: TcpStream, link: RaftLink, links: Links, ends: TlsEnds, seed: u64) {
+/// `None` if the connection ends before it has reached the other node.
+async fn carry(near: TcpStream, senders: Arc<[(TlsEnds, RaftLink)]>, links: Links, seed: u64) -> Option<()> {
     let _as_it_is = near.set_nodelay(true);
-    let Some(far) = connect(&link, &links).await else { return };
-    let Ok(Ok(far)) = timeout(HANDSHAKE, ends.far.connect(ends.name, far)).await else { return };
-    let Ok(Ok(near)) = timeout(HANDSHAKE, ends.near.accept(near)).await else { return };
+    let mut near = timeout(HANDSHAKE, senders.first()?.0.near.accept(near)).await.ok()?.ok()?;
+    let hello = timeout(HANDSHAKE, read_frame(&mut near)).await.ok()??;
+    let said: Value = serde_json::from_slice(hello.get(9..)?).ok()?;
+    let (ends, link) = senders.iter().find(|(_, link)| said.get("from") == Some(&name(link.from).into()))?;
+    let far = connect(link, &links).await?;
+    let far = timeout(HANDSHAKE, ends.far.connect(ends.name.clone(), far)).await.ok()?.ok()?;
     let (near_in, near_out) = tokio::io::split(near);
     let (far_in, far_out) = tokio::io::split(far);
     let there = LinkDirection { links: links.clone(), from: link.from, to: link.to, dialled: true };
     let back = LinkDirection { links, from: link.to, to: link.from, dialled: false };
     tokio::select! {
-        () = pump(near_in, far_out, there, Dice::new(seed)) => {}
+        () = pump(hello.as_slice().chain(near_in), far_out, there, Dice::new(seed)) => {}
         () = pump(far_in, near_out, back, Dice::new(!seed)) => {}
     }
+    Some(())
 }
 
 async fn pump<R, W>(mut from: R, to: W, way: LinkDirection, mut dice: Dice)

@@ -8,7 +8,9 @@ use tokio::time::{Instant, sleep, sleep_until};
 use super::injection::ActiveFaults;
 use super::progress::await_write;
 use super::{Schedule, ScheduleStep};
+use crate::cluster::Wiring;
 use crate::drills;
+use crate::net::NodePlacement;
 use crate::report::DrillFigures;
 use crate::run::{DrillContext, DrillRun};
 
@@ -53,7 +55,9 @@ impl RandomDrill {
         let mut schedule = Schedule::new(self.seed, self.voters);
         let name = format!("random-{}", self.seed);
         let mut setup = drills::setup(context, &name);
-        setup.wiring = schedule.wiring;
+        // On the loopback only proxies can cut a link, and only these let a member be added.
+        setup.wiring =
+            if context.place == NodePlacement::Loopback { Wiring::Messages } else { schedule.wiring };
         setup.plan.seed = self.seed;
         setup.settings.set_node_count(schedule.voters);
         let title = format!("seed {}, {} voters", self.seed, schedule.voters);
