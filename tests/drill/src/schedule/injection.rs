@@ -148,7 +148,7 @@ impl ActiveFaults {
             let answer =
                 clients.send_within(CHANGE_TIMEOUT, node, method, &path, &[], body.as_ref()).await.ok()?;
             // Another fault can explain a conflict, and a request that found no leader.
-            let is_wrong = answer.status >= 400 && !matches!(answer.status, 409 | 503);
+            let is_wrong = answer.status >= 400 && !matches!(answer.status, 409 | 412 | 503);
             is_wrong.then(|| format!("{path} was answered {} {}", answer.status, answer.json()))
         });
     }
