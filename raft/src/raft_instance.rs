@@ -21,7 +21,7 @@ use crate::flush_watchdog::{FlushWatchdog, end_process};
 use crate::log::{LogDurability, LogHandle, LogStore};
 use crate::machine::{SnapshotWriter, StateMachine, Views};
 use crate::network::ReplicationGate;
-use crate::network::raft_network::PeerNetwork;
+use crate::network::raft_network::{EntrySender, PeerNetwork};
 use crate::propose::ProposalQueue;
 use crate::settings::NodeSettings;
 use crate::snapshot::SnapshotStore;
@@ -59,6 +59,7 @@ pub(crate) struct RaftInstance {
     pub(crate) last_heartbeat: Arc<LastProcessHeartbeat>,
     /// Closed while this node leads without a quorum.
     pub(crate) gate: Arc<ReplicationGate>,
+    pub(crate) entry_sender: Arc<EntrySender>,
     pub(crate) log_growth: LogGrowth,
     pub(crate) read_rounds: ReadRounds,
     flushes: Mutex<Option<FlushWatchdog>>,
@@ -150,8 +151,8 @@ impl RaftInstance {
             refuse_lost_log(&mut store, raft_dir).await?;
         }
         store.set_owner(identity.raft_id);
-        store.set_listener(network.entry_sender());
-        let gate = network.gate();
+        let (entry_sender, gate) = (network.entry_sender(), network.gate());
+        store.set_listener(Arc::<EntrySender>::clone(&entry_sender));
         let log = store.handle();
         let storage = |e: crate::types::StorageError| NodeStartError::Storage(e.to_string());
         let committed_at_start = store.read_committed().await.map_err(storage)?;
@@ -187,6 +188,7 @@ impl RaftInstance {
             core_watch,
             last_heartbeat: Arc::default(),
             gate,
+            entry_sender,
             log_growth: LogGrowth::default(),
             read_rounds: ReadRounds::default(),
             flushes,

@@ -16,7 +16,7 @@ use super::prevote::PreVoteClient;
 use crate::network::Dialer;
 use crate::raft_instance::RaftInstance;
 use crate::settings::RaftTimers;
-use crate::status::leads_quorum;
+use crate::status::{leads_quorum, name_of};
 
 /// Closes and opens the node's replication gate, until `stop`.
 pub(crate) async fn silence_leader_without_quorum(
@@ -68,7 +68,13 @@ async fn wait_for_lost_quorum(running: &RaftInstance, timers: RaftTimers) -> Vot
     loop {
         sleep(timers.heartbeat).await;
         let (metrics, age) = (metrics.borrow(), running.core_watch.age());
-        if metrics.state != ServerState::Leader || leads_quorum(&metrics, age, timers.leader_silence()) {
+        // On a narrow link, heartbeats queue behind a large append. Another leader would fare no better with it.
+        let mut voters =
+            metrics.membership_config.membership().voter_ids().filter_map(|id| name_of(&metrics, id));
+        if metrics.state != ServerState::Leader
+            || leads_quorum(&metrics, age, timers.leader_silence())
+            || voters.any(|name| running.entry_sender.is_transferring_to(&name))
+        {
             left = timers.quorum_patience();
         } else if age <= timers.leader_silence() {
             // Only time in which the core has worked counts. After a stall of its process or disk, the leader may

@@ -138,6 +138,13 @@ impl PeerClient {
         Ok(self.connection(Instant::now() + within).await?.peer())
     }
 
+    /// Whether answers come in, however late they are.
+    pub(super) fn gets_answers(&self) -> bool {
+        let attempt = self.attempt.lock().unwrap_or_else(PoisonError::into_inner);
+        let outcome = attempt.as_ref().and_then(|attempt| attempt.outcome.borrow().clone());
+        matches!(outcome, Some(Ok(connection)) if connection.gets_answers())
+    }
+
     async fn connection(&self, deadline: Instant) -> Result<Arc<PeerConnection>, PeerCallError> {
         let mut outcome = self.current()?;
         let ended = || PeerCallError::Unreachable { reason: "this node is shutting down".to_owned() };

@@ -49,6 +49,8 @@ struct ConnectionState {
     next_id: u32,
     /// When the last frame came in, or when the first pending request was made.
     alive_at: Instant,
+    /// When the last answer came in, also if its call had timed out.
+    answered_at: Option<Instant>,
     closed: Option<String>,
 }
 
@@ -106,8 +108,13 @@ pub(super) fn open_connection(
     stop: CancellationToken,
 ) -> (PeerConnection, ConnectionDriver) {
     let (sender, queue) = mpsc::channel(QUEUE);
-    let state =
-        ConnectionState { pending: HashMap::new(), next_id: 1, alive_at: Instant::now(), closed: None };
+    let state = ConnectionState {
+        pending: HashMap::new(),
+        next_id: 1,
+        alive_at: Instant::now(),
+        answered_at: None,
+        closed: None,
+    };
     let shared =
         Arc::new(ConnectionShared { state: Mutex::new(state), stop: stop.clone(), stall: limits.stall });
     let connection = PeerConnection {
@@ -141,6 +148,11 @@ impl PeerConnection {
     /// Whether calls may still be made.
     pub(super) fn is_open(&self) -> bool {
         !self.queue.is_closed() && !self.shared.stop.is_cancelled()
+    }
+
+    /// Whether answers come in, however late they are.
+    pub(super) fn gets_answers(&self) -> bool {
+        self.shared.state().answered_at.is_some_and(|at| at.elapsed() < self.shared.stall)
     }
 
     /// Makes one call. Cancel-safe.
@@ -285,6 +297,7 @@ where
         };
         let mut state = shared.state();
         state.alive_at = Instant::now();
+        state.answered_at = Some(state.alive_at);
         let Some(waiting) = state.pending.remove(&frame.id) else {
             return ReceiveEnd::Protocol("an answer to nothing");
         };

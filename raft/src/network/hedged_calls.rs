@@ -49,6 +49,11 @@ impl HedgedClient {
         first.name()
     }
 
+    /// Whether answers come in, however late they are.
+    pub(super) fn gets_answers(&self) -> bool {
+        self.connections.iter().any(PeerClient::gets_answers)
+    }
+
     /// Sends one request, repeats it if the answer is late, and waits at most `within` for the first answer.
     pub(super) async fn call(
         &self,

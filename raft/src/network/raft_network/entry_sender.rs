@@ -122,6 +122,16 @@ impl EntrySender {
         lock(&self.followers).push(Arc::clone(connections));
     }
 
+    /// Whether a large append is on its way to the follower of this name, who still answers heartbeats.
+    pub(crate) fn is_transferring_to(&self, name: &str) -> bool {
+        lock(&self.followers).iter().any(|connections| {
+            connections.append.name() == name
+                && connections.progress.borrow().sending.is_some_and(is_bulk)
+                && connections.append.gets_answers()
+                && !connections.has_failed_transfer()
+        })
+    }
+
     /// Sends the recent entries that the follower lacks, unless an append to it is in progress.
     pub(super) fn send_early(self: &Arc<Self>, connections: &Arc<PeerConnections>) {
         drop(self.start(connections, |progress| self.next_early_append(progress)));

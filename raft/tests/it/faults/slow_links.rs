@@ -79,9 +79,18 @@ async fn write_large(leader: &Node, bytes: usize) -> Option<u64> {
     leader.propose(envelope).await.ok().map(|written| written.index)
 }
 
-/// The entry takes 4 s, which is longer than a leader without responses would last.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_large_entry_is_committed_over_links_of_one_megabit() {
+    commit_large_entry(Duration::ZERO).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_large_entry_is_committed_while_the_heartbeats_queue_behind_it() {
+    commit_large_entry(Duration::from_millis(400)).await;
+}
+
+/// The entry takes 4 s, which is longer than a leader without responses would last.
+async fn commit_large_entry(queueing: Duration) {
     let mut cluster = TestCluster::linked(patient).await;
     for link in cluster.links.values() {
         link.shape.send_modify(|shape| shape.bytes_per_second = Some(125_000));
@@ -90,7 +99,16 @@ async fn a_large_entry_is_committed_over_links_of_one_megabit() {
     let mut written = None;
     for _ in 0..3 {
         let leader = cluster.leader().await;
-        written = write_large(&cluster.nodes[&leader], 500_000).await;
+        let fill_queues = async {
+            for (after_ms, delay) in [(300, queueing), (3_500, Duration::ZERO)] {
+                tokio::time::sleep(Duration::from_millis(after_ms)).await;
+                cluster
+                    .links
+                    .values()
+                    .for_each(|link| link.shape.send_modify(|shape| shape.response_delay = delay));
+            }
+        };
+        written = tokio::join!(write_large(&cluster.nodes[&leader], 500_000), fill_queues).0;
         if written.is_some() {
             break;
         }
