@@ -5,8 +5,8 @@
 //! disk. So the leader's process also sends heartbeats of its own.
 //!
 //! They only delay elections (see [`super::election`], [`super::prevote`]): they acknowledge nothing. A
-//! leader may send them for at most [`CREDIT`] while no quorum acknowledges it. A leader whose disk hangs is
-//! replaced seconds later than one that died, and one whose disk is always slow is replaced too.
+//! leader sends them for at most [`CREDIT`] while no quorum acknowledges it. So a leader whose disk hangs is
+//! replaced seconds later than one that died. [`super::check_quorum`] replaces one whose disk is always slow.
 
 use std::convert::Infallible;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -30,9 +30,6 @@ use crate::types::Metrics;
 /// How long a leader sends process heartbeats after the election minimum has passed without an
 /// acknowledgement of a quorum.
 pub(crate) const CREDIT: Duration = Duration::from_secs(1);
-
-/// Spent credit is restored this many times slower than it was spent, while a quorum acknowledges the leader.
-const CREDIT_RECOVERY: u32 = 30;
 
 /// Time limit of a call. Longer than a handshake on a busy machine.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(1);
@@ -98,16 +95,13 @@ pub(crate) async fn send_process_heartbeats(
 async fn send_to_peer(shared: &NodeShared, running: &RaftInstance, peer: PeerClient) -> Infallible {
     let timers = shared.settings.timers;
     let metrics = running.raft.metrics();
-    let mut allowance = None;
     let mut beats = interval(timers.heartbeat);
     beats.set_missed_tick_behavior(MissedTickBehavior::Delay);
     loop {
         beats.tick().await;
         let heartbeat = {
             let metrics = metrics.borrow();
-            let seen =
-                CoreObservation { metrics: &metrics, age: running.core_watch.age(), now: Instant::now() };
-            next_heartbeat(&mut allowance, &seen, peer.name(), timers.election_min)
+            next_heartbeat(&metrics, running.core_watch.age(), peer.name(), timers.election_min)
                 .filter(|_| !running.gate.is_closed(metrics.vote))
         };
         if let Some(heartbeat) = heartbeat {
@@ -124,59 +118,17 @@ async fn send_to_peer(shared: &NodeShared, running: &RaftInstance, peer: PeerCli
     }
 }
 
-/// What this process last saw of Raft's core.
-struct CoreObservation<'a> {
-    metrics: &'a Metrics,
-    /// How old the metrics are.
-    age: Duration,
-    now: Instant,
-}
-
-/// The allowance of a leader in one term.
-#[derive(Debug)]
-struct HeartbeatAllowance {
-    term: u64,
-    since: Instant,
-    seen: Instant,
-    credit: Duration,
-}
-
-impl HeartbeatAllowance {
-    fn new(term: u64, now: Instant) -> Self {
-        Self { term, since: now, seen: now, credit: CREDIT }
-    }
-}
-
-/// The heartbeat for the peer, if it is a member, this node leads, and credit is left. Called with every
-/// heartbeat.
+/// The heartbeat for the peer, if it is a member, this node leads, and credit is left. `age` is that of the metrics.
 fn next_heartbeat(
-    allowance: &mut Option<HeartbeatAllowance>,
-    seen: &CoreObservation<'_>,
+    metrics: &Metrics,
+    age: Duration,
     peer: &str,
     election_min: Duration,
 ) -> Option<ProcessHeartbeat> {
-    let &CoreObservation { metrics, age, now } = seen;
-    if metrics.state != ServerState::Leader {
-        *allowance = None;
-        return None;
-    }
-    let term = metrics.vote.leader_id.term;
-    let allowance = match allowance {
-        Some(allowance) if allowance.term == term => allowance,
-        other => other.insert(HeartbeatAllowance::new(term, now)),
-    };
-    let acknowledged = metrics.millis_since_quorum_ack.map(Duration::from_millis);
-    let silence = acknowledged.map_or_else(|| now - allowance.since, |ago| ago.saturating_add(age));
-    let passed = now - std::mem::replace(&mut allowance.seen, now);
-    allowance.credit = if silence <= election_min {
-        CREDIT.min(allowance.credit + passed / CREDIT_RECOVERY)
-    } else {
-        // No more than the silence itself: this call may come late, because the peer answered the one before
-        // slowly.
-        allowance.credit.saturating_sub(passed.min(silence - election_min))
-    };
-    let member = metrics.membership_config.membership().nodes().any(|(_, node)| node.name == peer);
-    (member && !allowance.credit.is_zero()).then_some(ProcessHeartbeat { leader: metrics.id, term })
+    let silence = Duration::from_millis(metrics.millis_since_quorum_ack.unwrap_or(0)).saturating_add(age);
+    let is_member = metrics.membership_config.membership().nodes().any(|(_, node)| node.name == peer);
+    (metrics.state == ServerState::Leader && is_member && silence < election_min + CREDIT)
+        .then_some(ProcessHeartbeat { leader: metrics.id, term: metrics.vote.leader_id.term })
 }
 
 #[cfg(test)]
@@ -202,101 +154,21 @@ mod tests {
         metrics
     }
 
-    /// A leader that sends one heartbeat after the other.
-    struct LeaderHeartbeats {
-        allowance: Option<HeartbeatAllowance>,
-        metrics: Metrics,
-        now: Instant,
-    }
-
-    impl LeaderHeartbeats {
-        fn new() -> Self {
-            Self { allowance: None, metrics: leader(), now: Instant::now() }
-        }
-
-        fn beat(&mut self, acknowledged: u64, age: Duration) -> Option<ProcessHeartbeat> {
-            self.now += BEAT;
-            self.metrics.millis_since_quorum_ack = Some(acknowledged);
-            next_heartbeat(
-                &mut self.allowance,
-                &CoreObservation { metrics: &self.metrics, age, now: self.now },
-                "n2",
-                MIN,
-            )
-        }
-
-        /// How long a stall lasts before the heartbeats end, at most `longest`.
-        fn stall(&mut self, longest: Duration) -> Duration {
-            let mut age = Duration::ZERO;
-            while age < longest && self.beat(0, age).is_some() {
-                age += BEAT;
-            }
-            age
-        }
-    }
-
     #[test]
     fn only_a_leader_sends_heartbeats_and_only_to_members() {
-        let mut beats = LeaderHeartbeats::new();
-        assert_eq!(beats.beat(10, BEAT), Some(ProcessHeartbeat { leader: 1, term: 7 }));
-        let seen = CoreObservation { metrics: &beats.metrics, age: BEAT, now: beats.now };
-        assert_eq!(next_heartbeat(&mut beats.allowance, &seen, "n9", MIN), None);
-        beats.metrics.state = ServerState::Candidate;
-        assert_eq!(beats.beat(10, BEAT), None);
+        let mut metrics = leader();
+        assert_eq!(next_heartbeat(&metrics, BEAT, "n2", MIN), Some(ProcessHeartbeat { leader: 1, term: 7 }));
+        assert_eq!(next_heartbeat(&metrics, BEAT, "n9", MIN), None);
+        metrics.state = ServerState::Candidate;
+        assert_eq!(next_heartbeat(&metrics, BEAT, "n2", MIN), None);
     }
 
     #[test]
     fn a_core_that_stands_still_is_covered_for_a_second_beyond_the_election_minimum() {
-        let mut beats = LeaderHeartbeats::new();
-        assert!(beats.beat(10, BEAT).is_some());
-        assert_eq!(beats.stall(Duration::from_secs(60)), MIN + CREDIT);
-    }
-
-    /// Otherwise a leader whose disk takes 700 ms for every write would never be replaced.
-    #[test]
-    fn stalls_add_up_and_credit_comes_back_slowly() {
-        let mut beats = LeaderHeartbeats::new();
-        let long = Duration::from_millis(700);
-        let mut stalls = 0;
-        while beats.stall(long) == long {
-            stalls += 1;
-            assert!(stalls < 10, "a leader that always stalls is never replaced");
-        }
-        assert_eq!(stalls, 2);
-        for _ in 0..20 * 30 {
-            beats.beat(10, BEAT);
-        }
-        assert_eq!(beats.stall(long), long, "half a minute later the credit is back");
-    }
-
-    #[test]
-    fn a_peer_that_answers_late_costs_no_more_than_the_silence() {
-        let mut beats = LeaderHeartbeats::new();
-        assert!(beats.beat(10, BEAT).is_some());
-        beats.now += ANSWER_TIMEOUT;
-        assert!(
-            beats.beat(0, MIN + BEAT).is_some(),
-            "a second passed, 50 ms of it silent beyond the minimum"
-        );
-        assert_eq!(beats.allowance.unwrap().credit, CREDIT - BEAT);
-    }
-
-    #[test]
-    fn a_new_leader_has_as_long_to_find_its_quorum() {
-        let mut beats = LeaderHeartbeats::new();
-        let mut sent = 0;
-        loop {
-            beats.now += BEAT;
-            let seen = CoreObservation { metrics: &beats.metrics, age: Duration::ZERO, now: beats.now };
-            if next_heartbeat(&mut beats.allowance, &seen, "n2", MIN).is_none() {
-                break;
-            }
-            sent += 1;
-            assert!(sent < 1000, "a leader without a quorum is never replaced");
-        }
-        assert_eq!(BEAT * sent, MIN + CREDIT);
-        beats.metrics.vote = Vote::new_committed(9, 1);
-        assert!(beats.beat(10, BEAT).is_some(), "elected again");
+        let mut metrics = leader();
+        metrics.millis_since_quorum_ack = Some(50);
+        assert!(next_heartbeat(&metrics, MIN + CREDIT - BEAT * 2, "n2", MIN).is_some());
+        assert!(next_heartbeat(&metrics, MIN + CREDIT - BEAT, "n2", MIN).is_none());
     }
 
     #[test]

@@ -8,7 +8,7 @@ use serde_json::json;
 
 use crate::cluster::{strace_works, wait_for_same_state};
 use crate::harness::api::NodeApi;
-use crate::harness::cluster::{NAMES, ProcessCluster};
+use crate::harness::cluster::{NAMES, PATIENCE, ProcessCluster};
 
 async fn term(cluster: &ProcessCluster, name: &str) -> u64 {
     cluster.readyz(name).await.unwrap().json()["cluster"]["term"].as_u64().unwrap()
@@ -98,6 +98,29 @@ async fn a_leader_whose_disk_stalls_for_a_moment_stays_and_one_whose_disk_hangs_
     assert!(began.elapsed() < Duration::from_secs(8), "{:?}", began.elapsed());
     hung.end().await.unwrap();
     writing.abort();
+}
+
+/// Its heartbeats get out between the writes, so no follower's timeout ever passes.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_leader_whose_disk_is_slow_at_every_write_is_replaced() {
+    if !strace_works() {
+        println!("SKIPPED: strace is missing or may not trace; a leader with a slow disk was not tested");
+        return;
+    }
+    let (cluster, token) = ProcessCluster::start_without_database().await;
+    let leader = cluster.leader().await;
+    let first = term(&cluster, leader).await;
+    let slow =
+        BadDisk::slow_to_write(cluster.processes[leader].pid(), Duration::from_millis(300)).await.unwrap();
+    let (api, began) = (cluster.api(leader).bearer(&token), Instant::now());
+    let follower = NAMES.into_iter().find(|name| *name != leader).unwrap();
+    let mut written = 0;
+    while term(&cluster, follower).await == first {
+        assert!(began.elapsed() < PATIENCE, "it still leads");
+        written += 1;
+        write(&api, &format!("slow-{written}")).await;
+    }
+    slow.end().await.unwrap();
 }
 
 async fn last_log_index(cluster: &ProcessCluster, name: &str) -> u64 {
