@@ -12,7 +12,7 @@ use hellojohn_control::{Batch, Envelope, Outcome, Reject, limits};
 use openraft::ServerState;
 use openraft::error::{ClientWriteError, RaftError};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc, oneshot};
-use tokio::time::{Instant, timeout, timeout_at};
+use tokio::time::{Instant, sleep, timeout, timeout_at};
 
 use crate::machine::Views;
 use crate::status;
@@ -161,15 +161,28 @@ async fn write_proposals(
             }
             metrics::histogram!("hellojohn_raft_batch_commands")
                 .record(f64::from(u32::try_from(items.len()).unwrap_or(u32::MAX)));
-            // With a time limit: if a snapshot replaces an entry in progress, openraft never reports its
-            // outcome, and the next commands must not wait for it.
-            match timeout(patience, raft.client_write(Batch::new(items))).await {
-                Ok(written) => deliver(written, answers),
-                Err(_) => answer_all(answers, &ProposeError::OutcomeUnknown),
+            tokio::select! {
+                written = raft.client_write(Batch::new(items)) => deliver(written, answers),
+                () = give_up_on_entry(&raft, patience) => answer_all(answers, &ProposeError::OutcomeUnknown),
             }
         }
         callers = answered.saturating_add(queue.len());
     }
+}
+
+/// Resolves when the next commands must not wait any longer for the entry in progress: if a snapshot replaces it, openraft
+/// never reports its outcome. While this node leads they do wait, so that the retries of a caller who has timed out do
+/// not pile up in the log behind a slow link.
+async fn give_up_on_entry(raft: &Raft, patience: Duration) {
+    let mut metrics = raft.metrics();
+    let term = metrics.borrow().current_term;
+    sleep(patience).await;
+    // An error means that Raft has ended.
+    drop(
+        metrics
+            .wait_for(|metrics| metrics.current_term != term || metrics.state != ServerState::Leader)
+            .await,
+    );
 }
 
 /// Waits until as many commands are queued as there were callers a moment ago, because callers that were just

@@ -18,8 +18,8 @@ use super::entry_sender::FollowerProgress;
 /// The largest append that shares the connections of the heartbeats. At 1 Mbit/s, it delays them by 0.13 s.
 const SMALL_APPEND_BYTES: usize = 16 * 1024;
 
-/// The time limit of an append allows for this rate, which is a little below 1 Mbit/s.
-const SLOWEST_BYTES_PER_MILLI: usize = 100;
+/// The time limit of an append allows for this rate, which two followers get from one link of 1 Mbit/s.
+const SLOWEST_BYTES_PER_MILLI: usize = 50;
 
 /// Whether an append of this size goes over the connection for bulk data.
 pub(super) fn is_bulk(bytes: usize) -> bool {

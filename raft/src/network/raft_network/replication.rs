@@ -72,7 +72,9 @@ impl PeerLink {
         C: RaftTypeConfig<NodeId = u64>,
     {
         let (vote, called) = (rpc.vote, Instant::now());
-        // Repeats only if an early append has begun in between.
+        let mut may_have_some =
+            rpc.entries.iter().any(|entry| entry.get_log_id().leader_id != vote.leader_id);
+        // Repeats once after the probes, and if an early append has begun in between.
         loop {
             self.wait_for(|progress| {
                 progress.sending.is_none() || progress.acknowledged_at(vote, last).is_some()
@@ -90,6 +92,10 @@ impl PeerLink {
                 return self.send_heartbeat(rpc, within).await;
             }
             let payload = encode_json(&rpc).map_err(|failure| Unreachable::new(&failure))?;
+            if is_bulk(payload.len()) && std::mem::take(&mut may_have_some) {
+                self.probe_earlier_terms(&rpc, within).await;
+                continue;
+            }
             if let Some(hint) = fewer_entries(payload.len(), rpc.entries.len()) {
                 return Err(RPCError::PayloadTooLarge(PayloadTooLarge::new_entries_hint(hint)));
             }
@@ -102,6 +108,22 @@ impl PeerLink {
                 return self.check_conflict(response, rpc.prev_log_id, acknowledged).await;
             }
         }
+    }
+
+    /// Asks whether the follower has the last entry of each earlier term in `rpc`. A new leader searches for the end of
+    /// the follower's log by sending entries, and would fill a narrow link with a large one that is there already.
+    async fn probe_earlier_terms<C>(&self, rpc: &AppendEntriesRequest<C>, within: Duration)
+    where
+        C: RaftTypeConfig<NodeId = u64>,
+    {
+        let ids: Vec<LogId<u64>> = rpc.entries.iter().map(|entry| *entry.get_log_id()).collect();
+        let ends = ids.chunk_by(|one, next| one.leader_id == next.leader_id).filter_map(<[_]>::last);
+        let probes = ends.filter(|id| id.leader_id != rpc.vote.leader_id).map(|id| {
+            let probe = AppendEntriesRequest::<C> { prev_log_id: Some(*id), entries: Vec::new(), ..*rpc };
+            self.send_heartbeat(probe, within)
+        });
+        // A success is recorded as an acknowledgement. After anything else, the entries are sent.
+        futures::future::join_all(probes).await;
     }
 
     /// Waits until a large append to the follower is in progress, and then reports how many of `ids` it has so far.

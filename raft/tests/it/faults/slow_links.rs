@@ -176,3 +176,25 @@ async fn a_leader_stays_while_its_quorum_waits_for_a_snapshot() {
     cluster.put_everywhere("after").await;
     cluster.stop_all().await;
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn retries_of_a_large_write_do_not_pile_up_in_the_log() {
+    let mut cluster = TestCluster::linked(|_| {}).await;
+    for link in cluster.links.values() {
+        link.shape.send_modify(|shape| shape.bytes_per_second = Some(125_000));
+    }
+    let leader = cluster.nodes[&cluster.leader().await].clone();
+    // The entry takes 8 s, and each attempt 2 s.
+    write_large(&leader, 1_000_000).await;
+    let before = leader.status().await;
+    for _ in 0..2 {
+        write_large(&leader, 1_000_000).await;
+    }
+    let after = leader.status().await;
+    // A busy machine can cause an election, or delay the attempts until the first entry has arrived.
+    if (after.term, after.raft.applied_index) == (before.term, before.raft.applied_index) {
+        assert_eq!(after.raft.last_log_index, before.raft.last_log_index);
+    }
+    drop(leader);
+    cluster.stop_all().await;
+}

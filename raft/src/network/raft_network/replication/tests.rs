@@ -93,6 +93,18 @@ async fn a_large_append_outlives_its_call_and_travels_once_while_heartbeats_go_o
     assert_eq!(*follower.received.lock().unwrap(), [5, 6, 7, 8]);
 }
 
+#[tokio::test]
+async fn a_new_leader_sends_no_large_entries_of_an_earlier_term_that_the_follower_has() {
+    let (follower, _server, link) = follower(Late::Entries).await;
+    follower.released.send_replace(true);
+    let mut append = AppendEntriesRequest { vote: Vote::new_committed(4, 1), ..request(4, 5..8) };
+    append
+        .entries
+        .push(Entry { log_id: LogId::new(CommittedLeaderId::new(4, 1), 8), payload: EntryPayload::Blank });
+    assert_eq!(link.append(append, LONG).await.unwrap(), AppendEntriesResponse::Success);
+    assert_eq!(*follower.received.lock().unwrap(), [8]);
+}
+
 /// openraft would panic at a partial success without an entry.
 #[tokio::test]
 async fn the_first_entry_of_the_log_travels_alone() {
