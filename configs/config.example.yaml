@@ -67,7 +67,8 @@ server:
 jwt:
   # The global issuer, which is the `iss` claim of tokens. A tenant in path mode has the issuer
   # `ISSUER/t/SLUG`. If neither this nor `server.public_url` is set, a new cluster takes the URL of the node
-  # with the smallest name in `cluster.leader_redirects`. The cluster keeps that issuer permanently.
+  # with the smallest name in `cluster.leader_redirects`. The cluster keeps that issuer until you set one of
+  # the two.
   # JWT_ISSUER; default: server.public_url
   issuer:
   # The lifetime of an access token. Tenants and clients can override it.

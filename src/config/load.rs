@@ -348,7 +348,7 @@ fn read(intake: &mut SectionReader<'_>) -> Option<Config> {
     if lacks_public_url && nodes > 1 {
         intake.warn(
             "server.public_url",
-            "is not set, so links in emails and logins at identity providers may depend on one node; give the URL of the load balancer",
+            "is not set, so links in emails and logins at identity providers may depend on one node; give the URL of the load balancer, and in a running cluster set jwt.issuer to its present issuer first",
         );
     }
     Some(Config {

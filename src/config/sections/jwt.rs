@@ -16,7 +16,7 @@ section! {
     pub struct JwtConfig in "jwt" {
         /// The global issuer, which is the `iss` claim of tokens. A tenant in path mode has the issuer `ISSUER/t/SLUG`.
         /// If neither this nor `server.public_url` is set, a new cluster takes the URL of the node with the smallest
-        /// name in `cluster.leader_redirects`. The cluster keeps that issuer permanently.
+        /// name in `cluster.leader_redirects`. The cluster keeps that issuer until you set one of the two.
         issuer: BaseUrl = Derived("server.public_url", default_issuer), env ["JWT_ISSUER"], Public,
             url::base_url;
         /// The lifetime of an access token. Tenants and clients can override it.

@@ -27,7 +27,9 @@ fn peer_warning(peer: &PeerStatus) -> Option<ReadinessFailure> {
         let seconds = peer.silence.as_secs();
         (
             "voter_silent",
-            format!("the voter {name} has not responded for {seconds} s; start it, or repair its network"),
+            format!(
+                "the voter {name} has not responded in time for {seconds} s; start it, or check its network for loss and delay"
+            ),
         )
     } else if lag > PATIENCE {
         let seconds = lag.as_secs();
@@ -45,11 +47,12 @@ fn peer_warning(peer: &PeerStatus) -> Option<ReadinessFailure> {
 pub(super) fn public_url_warning(default_url: &str, view: &View) -> Option<ReadinessFailure> {
     let formation = view.formation()?;
     let is_shared = formation.shares_public_url() || formation.members.len() == 1;
-    (!is_shared || default_url != view.global_issuer()).then(|| ReadinessFailure {
+    let issuer = view.global_issuer();
+    (!is_shared || default_url != issuer).then(|| ReadinessFailure {
         code: "public_url_missing",
         detail: format!(
             "SERVER_PUBLIC_URL is not set, so this node's links in emails and logins at identity providers lead to \
-             {default_url}; set it on all nodes"
+             {default_url}; set it on all nodes, together with JWT_ISSUER={issuer} so that the issuer stays"
         ),
     })
 }
