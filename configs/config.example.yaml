@@ -9,7 +9,7 @@ server:
   # SERVER_ADDR; default: :8080
   addr: ":8080"
   # The URL at which users and applications reach hellojohn, without a trailing slash. Behind a load balancer
-  # or reverse proxy, give its URL.
+  # or reverse proxy, give its URL. Without it, the nodes of a new cluster use their global issuer.
   # SERVER_PUBLIC_URL; default: http://localhost:PORT, or https with a certificate
   public_url:
   # The certificate chain of the public listener, as a path or inline PEM. Without it, the listener serves
@@ -67,7 +67,8 @@ server:
 jwt:
   # The global issuer, which is the `iss` claim of tokens. A tenant in path mode has the issuer
   # `ISSUER/t/SLUG`. If neither this nor `server.public_url` is set, a new cluster takes the URL of the node
-  # with the smallest name in `cluster.leader_redirects`. The cluster keeps that issuer permanently.
+  # with the smallest name in `cluster.leader_redirects`. The cluster keeps that issuer until you set one of
+  # the two.
   # JWT_ISSUER; default: server.public_url
   issuer:
   # The lifetime of an access token. Tenants and clients can override it.

@@ -12,7 +12,7 @@ use hellojohn_control::{Batch, Envelope, Outcome, Reject, limits};
 use openraft::ServerState;
 use openraft::error::{ClientWriteError, RaftError};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc, oneshot};
-use tokio::time::{Instant, timeout, timeout_at};
+use tokio::time::{Instant, sleep, timeout, timeout_at};
 
 use crate::machine::Views;
 use crate::status;
@@ -20,14 +20,14 @@ use crate::types::{Member, Raft, TypeConfig};
 
 /// Commands that may wait. Further ones are refused, so that memory stays bounded.
 const QUEUE: usize = 4096;
-/// Bytes of commands in one entry. An entry must reach a follower within half the election minimum.
+/// Bytes of commands in one entry. Later writes wait until it has reached a majority.
 const BATCH_BYTES: usize = 512 * 1024;
 /// Longest time that an entry waits for more commands, see [`wait_for_more`].
 const LONGEST_WAIT: Duration = Duration::from_millis(5);
 /// An entry stops waiting when no command came for this long.
 const QUIET: Duration = Duration::from_millis(1);
-/// Largest command in the log. An entry larger than a frame between nodes would never reach a follower, and
-/// neither would the entries after it.
+/// Largest command in the log. An entry that takes longer than the time limit of a frame would never reach a
+/// follower, and neither would the entries after it.
 const COMMAND_BYTES: usize = 4 * 1024 * 1024;
 /// A larger command is tried before it is written, so that refused ones do not fill the log. Trying doubles its work.
 const UNTRIED_BYTES: usize = 4 * 1024;
@@ -161,15 +161,28 @@ async fn write_proposals(
             }
             metrics::histogram!("hellojohn_raft_batch_commands")
                 .record(f64::from(u32::try_from(items.len()).unwrap_or(u32::MAX)));
-            // With a time limit: if a snapshot replaces an entry in progress, openraft never reports its
-            // outcome, and the next commands must not wait for it.
-            match timeout(patience, raft.client_write(Batch::new(items))).await {
-                Ok(written) => deliver(written, answers),
-                Err(_) => answer_all(answers, &ProposeError::OutcomeUnknown),
+            tokio::select! {
+                written = raft.client_write(Batch::new(items)) => deliver(written, answers),
+                () = give_up_on_entry(&raft, patience) => answer_all(answers, &ProposeError::OutcomeUnknown),
             }
         }
         callers = answered.saturating_add(queue.len());
     }
+}
+
+/// Resolves when the next commands must not wait any longer for the entry in progress: if a snapshot replaces it, openraft
+/// never reports its outcome. While this node leads they do wait, so that the retries of a caller who has timed out do
+/// not pile up in the log behind a slow link.
+async fn give_up_on_entry(raft: &Raft, patience: Duration) {
+    let mut metrics = raft.metrics();
+    let term = metrics.borrow().current_term;
+    sleep(patience).await;
+    // An error means that Raft has ended.
+    drop(
+        metrics
+            .wait_for(|metrics| metrics.current_term != term || metrics.state != ServerState::Leader)
+            .await,
+    );
 }
 
 /// Waits until as many commands are queued as there were callers a moment ago, because callers that were just

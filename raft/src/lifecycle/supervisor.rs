@@ -11,6 +11,7 @@ use super::{forming, joining, leaving, member};
 use crate::compaction::{self, CompactionLimits};
 use crate::consensus::election::{self, ElectionTimer};
 use crate::consensus::process_heartbeat;
+use crate::consensus::{check_quorum, follower_lag};
 use crate::membership;
 use crate::network::raft_network::PeerNetwork;
 use crate::node::Node;
@@ -127,10 +128,16 @@ async fn run_raft(
     node.tasks.spawn(timer.watch(stop.clone()));
     node.tasks.spawn(process_heartbeat::send_process_heartbeats(
         Arc::clone(shared),
-        raft.clone(),
-        Arc::clone(&running.core_watch),
+        Arc::clone(&running),
         stop.clone(),
     ));
+    node.tasks.spawn(check_quorum::silence_leader_without_quorum(
+        Arc::clone(&running),
+        Arc::clone(&shared.dialer),
+        timers,
+        stop.clone(),
+    ));
+    node.tasks.spawn(follower_lag::record_log_growth(Arc::clone(&running), stop.clone()));
     node.tasks.spawn(election::send_heartbeats(raft, timers.heartbeat, stop.clone()));
     node.tasks.spawn(membership::maintain_members(node.clone(), Arc::clone(&running), stop.clone()));
     node.tasks.spawn(super::issuer_check::warn_of_difference(
