@@ -1,5 +1,7 @@
 //! What works when something is down: every cell of the table in docs/operate/ha.md is tested.
 
+use std::time::Duration;
+
 use serde_json::json;
 
 use super::{login, make_acme, person, wait_everywhere};
@@ -13,9 +15,10 @@ const PAGE: &str = include_str!("../../../docs/operate/ha.md");
 enum Down {
     OneNode = 1,
     Leader = 2,
-    TwoNodes = 3,
-    Postgres = 4,
-    BothPeers = 5,
+    SlowMachine = 3,
+    TwoNodes = 4,
+    Postgres = 5,
+    BothPeers = 6,
 }
 
 /// The cell in the row that begins with `operation`.
@@ -77,8 +80,8 @@ impl DegradedCluster {
             // Both rows apply to a node that is alone.
             let rows = match self.down {
                 Down::TwoNodes | Down::BothPeers => vec!["at the leader", "at a follower"],
-                Down::OneNode | Down::Leader | Down::Postgres if leads => vec!["at the leader"],
-                Down::OneNode | Down::Leader | Down::Postgres => vec!["at a follower"],
+                _ if leads => vec!["at the leader"],
+                _ => vec!["at a follower"],
             };
             for row in rows {
                 let answer = admin.put("/v1/admin/tenants/acme", json!({"name": format!("{number}")})).await;
@@ -129,7 +132,10 @@ impl DegradedCluster {
 /// A cluster with the tenant `acme` and the account of Ann. With long election timeouts, so that a busy disk
 /// changes no leader.
 async fn with_ann() -> (ProcessCluster, String) {
-    let mut cluster = ProcessCluster::prepare().await;
+    start_with_ann(ProcessCluster::prepare().await).await
+}
+
+async fn start_with_ann(mut cluster: ProcessCluster) -> (ProcessCluster, String) {
     cluster.set("RAFT_ELECTION_MIN_MS", "4000");
     cluster.set("RAFT_ELECTION_MAX_MS", "8000");
     cluster.start_all().await;
@@ -153,6 +159,17 @@ async fn one_node_down() {
     let trouble =
         DegradedCluster { down: Down::OneNode, cluster, token, up: without(gone), leader: Some(leader) };
     trouble.check_all().await;
+}
+
+/// The tests of the Raft crate replace a slow leader, which then is such a follower.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn one_slow_machine() {
+    let mut cluster = ProcessCluster::prepare().await;
+    cluster.link_all().await;
+    let (cluster, token) = start_with_ann(cluster).await;
+    let leader = Some(cluster.leader().await);
+    cluster.link(cluster.followers().await[0]).slow(Duration::from_millis(300));
+    DegradedCluster { down: Down::SlowMachine, cluster, token, up: NAMES.to_vec(), leader }.check_all().await;
 }
 
 /// With slow elections, so that there is time for the checks.
