@@ -84,6 +84,8 @@ async fn refresh(cluster: &ProcessCluster, tokens: &Value) -> u16 {
 /// Cuts the standby off when it has Ann's login, and checks what the leader reports before and after.
 async fn cut_link(cluster: &ProcessCluster, standby: &PrivatePostgres) {
     counted(standby, "SELECT count(*) FROM token_families", 1).await;
+    // A job writes it within two seconds of the start. A copy without it is refused.
+    counted(standby, "SELECT count(*) FROM database_identity", 1).await;
     let token = cluster.mint_token();
     let servers = async || {
         let leader = cluster.api(cluster.leader().await).bearer(&token);
