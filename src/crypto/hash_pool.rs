@@ -4,13 +4,13 @@
 //! # Bounds
 //! - Memory: `workers × ARGON2_MEMORY_KIB`, plus one imported hash that needs more (up to 1 GiB). A second such hash at the
 //!   same time is answered [`HashPoolError::Busy`]. A short client secret takes 19 MiB, also if `ARGON2_MEMORY_KIB` is less.
-//! - Waiting: at most `queue` jobs. One more is answered [`HashPoolError::Busy`], which callers turn into 503 with
-//!   `Retry-After`. Tenants with few waiting jobs have as many places again, and tenants take turns.
+//! - Waiting: at most `queue` jobs, and no more than the threads finish in three seconds. One more is answered
+//!   [`HashPoolError::Busy`], which callers turn into 503 with `Retry-After`. Tenants with few waiting jobs have as many places again, and tenants take turns.
 //!   Half of these further places are also open to callers with an [`EarlierWait`].
 //! - A tenant's jobs run in the order in which they came, except that a caller gets credit for an [`EarlierWait`].
 //! - If a caller goes away, its waiting job is dropped. A running hash is finished.
 //!
-//! Metrics: `hellojohn_hash_queue_waiting`, `hellojohn_hash_inflight`. Must never hash on a caller's thread.
+//! Metrics: `hellojohn_hash_queue_waiting`, `hellojohn_hash_inflight`, `hellojohn_hash_refused_total`. Must never hash on a caller's thread.
 
 mod fair_queue;
 mod retry_times;
@@ -35,6 +35,8 @@ use super::secret::SecretString;
 /// Default number of jobs that may wait.
 pub const DEFAULT_QUEUE: usize = 64;
 const MAX_WORKERS: usize = 256;
+/// A job that would wait longer is refused at once, so that its user does not give up in the queue.
+const LONGEST_WAIT: Duration = Duration::from_secs(3);
 /// How long a thread without work keeps the memory of its hashes.
 const KEEPS_MEMORY: Duration = Duration::from_secs(30);
 
@@ -130,10 +132,18 @@ struct HashQueue {
     admitted: HashMap<String, usize>,
     inflight: usize,
     retries: RetryTimes,
+    /// When the last job was refused for lack of room.
+    refused: Option<Instant>,
     closing: bool,
 }
 
 impl HashQueue {
+    fn refuse(&mut self) -> HashPoolError {
+        self.refused = Some(Instant::now());
+        metrics::counter!("hellojohn_hash_refused_total").increment(1);
+        HashPoolError::Busy
+    }
+
     fn publish(&self) {
         let gauge = |count: usize| f64::from(u32::try_from(count).unwrap_or(u32::MAX));
         metrics::gauge!("hellojohn_hash_queue_waiting").set(gauge(self.queue.len()));
@@ -166,14 +176,15 @@ impl HashPoolParts {
         }
         // An idle thread takes its job at once, so that job does not count as waiting.
         let idle = self.limits.workers.saturating_sub(state.inflight);
-        let room = self.limits.queue.saturating_add(idle);
+        let places = self.limits.queue.saturating_add(idle);
+        let room = state.retries.jobs_within(LONGEST_WAIT).max(1).saturating_add(idle).min(places);
         if state.queue.len() >= room {
             state.queue.retain(|job| !job.is_abandoned());
         }
         // Newer callers must not fill the queue against one that has already spent most of its time.
         let is_reserved =
-            state.queue.len() < room.saturating_add(room / 2) && (self.earlier_wait)().is_some();
-        if is_reserved || !state.queue.is_full_for(tenant, room) { Ok(()) } else { Err(HashPoolError::Busy) }
+            state.queue.len() < places.saturating_add(places / 2) && (self.earlier_wait)().is_some();
+        if is_reserved || !state.queue.is_full_for(tenant, room) { Ok(()) } else { Err(state.refuse()) }
     }
 
     fn submit(&self, tenant: &str, job: HashJob) -> Result<(), HashPoolError> {
@@ -331,7 +342,7 @@ impl HashPool {
         // Logins that arrive together all find the queue empty. They must not all go on to the database.
         let admitted = state.admitted.entry(tenant.to_owned()).or_default();
         if *admitted / 2 >= queue.saturating_add(workers) {
-            return Err(HashPoolError::Busy);
+            return Err(state.refuse());
         }
         *admitted += 1;
         Ok(AdmittedLogin { pool: self, tenant })
@@ -346,6 +357,11 @@ impl HashPool {
     /// How long a caller that was answered [`HashPoolError::Busy`] should wait. Each call takes the next free time.
     pub fn take_retry_time(&self) -> Duration {
         self.shared.state().retries.take(Instant::now())
+    }
+
+    /// Whether a job was refused for lack of room within this time.
+    pub fn has_refused_within(&self, time: Duration) -> bool {
+        self.shared.state().refused.is_some_and(|refused| refused.elapsed() < time)
     }
 
     /// How busy the pool is right now.

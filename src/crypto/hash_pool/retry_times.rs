@@ -1,4 +1,4 @@
-//! Gives refused logins different times to come back, at the pace at which the pool works.
+//! Measures the pace at which the pool works, and gives refused logins different times to come back at that pace.
 
 use std::time::{Duration, Instant};
 
@@ -7,24 +7,31 @@ const SHORTEST: Duration = Duration::from_secs(1);
 /// Callers that do not wait use up times too. After this one the times begin again.
 const LONGEST: Duration = Duration::from_secs(600);
 
+/// The default cost on two processors, assumed until a job has been timed.
+const USUAL_PACE: Duration = Duration::from_millis(40);
+
+#[derive(Default)]
 pub(super) struct RetryTimes {
     /// The moving average of the time between two finished jobs while all threads work.
-    pace: Duration,
+    pace: Option<Duration>,
     /// The time that was given last.
     last: Option<Instant>,
-}
-
-impl Default for RetryTimes {
-    /// Assumes the default cost on two processors until jobs have been timed.
-    fn default() -> Self {
-        Self { pace: Duration::from_millis(40), last: None }
-    }
 }
 
 impl RetryTimes {
     /// Notes how long a job took on one of `workers` threads.
     pub(super) fn record(&mut self, took: Duration, workers: usize) {
-        self.pace = (self.pace * 7 + took / u32::try_from(workers).unwrap_or(u32::MAX)) / 8;
+        let pace = took / u32::try_from(workers).unwrap_or(u32::MAX);
+        self.pace = Some((self.pace.unwrap_or(pace) * 7 + pace) / 8);
+    }
+
+    fn pace(&self) -> Duration {
+        self.pace.unwrap_or(USUAL_PACE)
+    }
+
+    /// How many jobs the pool finishes in this time.
+    pub(super) fn jobs_within(&self, time: Duration) -> usize {
+        usize::try_from(time.as_nanos() / self.pace().as_nanos().max(1)).unwrap_or(usize::MAX)
     }
 
     /// Forgets the given times, when the pool has run out of work.
@@ -34,7 +41,7 @@ impl RetryTimes {
 
     /// How long one more refused caller should wait.
     pub(super) fn take(&mut self, now: Instant) -> Duration {
-        let wait = self.last.map(|last| last.saturating_duration_since(now) + self.pace);
+        let wait = self.last.map(|last| last.saturating_duration_since(now) + self.pace());
         let wait = wait.filter(|wait| *wait <= LONGEST).map_or(SHORTEST, |wait| wait.max(SHORTEST));
         self.last = Some(now + wait);
         wait

@@ -104,6 +104,30 @@ async fn hashes_and_verifies() {
     assert_eq!(garbage, HashPoolError::Hash(HashError::Unreadable));
 }
 
+#[tokio::test]
+async fn a_login_that_would_wait_too_long_is_refused_although_the_queue_has_places() {
+    let (pool, gate) = start(1, 64);
+    pool.shared.state().retries.record(LONGEST_WAIT / 2, 1);
+    gate.set(GateState::Closed);
+    let mut accepted = Vec::new();
+    for waiting in 0..=2 {
+        accepted.push(spawn_hash(&pool, (waiting, 1)).await);
+    }
+    assert!(!pool.has_refused_within(Duration::MAX));
+    assert_eq!(pool.admit("acme").map(drop), Err(HashPoolError::Busy));
+    assert!(pool.has_refused_within(Duration::MAX));
+    assert!(pool.admit("calm").is_ok(), "another tenant gets the next turn");
+    assert!(
+        WAITED_SINCE.sync_scope(Instant::now(), || pool.admit("acme").is_ok()),
+        "it has waited for a failover"
+    );
+
+    gate.set(GateState::Open);
+    for hash in accepted {
+        hash.await.unwrap().unwrap();
+    }
+}
+
 #[test]
 fn logins_that_arrive_together_are_limited_for_each_tenant() {
     let (pool, _) = start(1, 2);
