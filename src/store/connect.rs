@@ -64,8 +64,8 @@ pub(super) async fn connect(dsn: &Dsn) -> sqlx::Result<Connected> {
     if let Some(pinned) = dsn.pinned_host() {
         hosts.retain(|(place, _)| *place == pinned);
     }
-    let limit =
-        dsn.connect_timeout().or((hosts.len() > 1).then_some(ONE_OF_SEVERAL)).unwrap_or(Duration::MAX);
+    let of_several = (hosts.len() > 1).then(|| ONE_OF_SEVERAL + dsn.handshake_delay());
+    let limit = dsn.connect_timeout().or(of_several).unwrap_or(Duration::MAX);
     let attempt = |(turn, (place, options)): (u32, (usize, PgConnectOptions))| async move {
         if turn > 0 {
             sleep(HEAD_START * turn).await;

@@ -2,12 +2,13 @@
 //!
 //! A connection that worked within the last half second is handed out without a ping. A caller that waits for a new
 //! connection also takes one that comes back. So a server that grants few connections, or grants them slowly, delays
-//! only the callers that find no open one.
+//! only the callers that find no open one. A handshake goes on when its caller has left, so a slow link cannot empty the pool.
 
 use std::collections::VecDeque;
+use std::pin::pin;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 use std::time::{Duration, Instant};
-use std::{fmt, mem};
+use std::{fmt, io, mem};
 
 use futures::future::join_all;
 use hellojohn_domain::runtime::rng::{OsRng, bytes};
@@ -27,11 +28,14 @@ use super::error::{Outage, is_not_primary};
 /// A connection that was idle for less than this is handed out without a ping.
 const TRUSTED: Duration = Duration::from_millis(500);
 
-/// After a ping of this length, a new connection is made beside it.
+/// When a ping takes so much longer than two usual round trips, a new connection is made beside it.
 const SILENT: Duration = Duration::from_millis(500);
 
 /// Connections that are made at one time. After a failover all nodes connect at once, and each handshake slows the others.
 const HANDSHAKES: u8 = 4;
+
+/// A handshake may take so many times as long as a caller waits.
+const HANDSHAKE_PATIENCE: u32 = 4;
 
 /// Limit for the orderly end of a connection.
 const CLOSE: Duration = Duration::from_secs(2);
@@ -72,7 +76,7 @@ struct ConnectionPoolParts {
     callers: Arc<Semaphore>,
     /// A permit for each connection that is open or being made.
     places: Arc<Semaphore>,
-    handshakes: Semaphore,
+    handshakes: Arc<Semaphore>,
     idle: Mutex<IdleConnections>,
     /// One reference for each open connection, and one for the pool.
     open: Arc<()>,
@@ -133,6 +137,9 @@ struct PooledConnection {
     _open: Arc<()>,
 }
 
+/// A failed handshake gives its place back.
+type Handshake = Result<PooledConnection, (sqlx::Error, OwnedSemaphorePermit)>;
+
 /// A borrowed connection. [`ConnectionPool::take_back`] returns it; when it is dropped instead, it is closed.
 #[derive(Debug)]
 pub(super) struct Loan {
@@ -169,7 +176,7 @@ impl ConnectionPool {
             limits,
             callers: Arc::new(Semaphore::new(most)),
             places: Arc::new(Semaphore::new(most)),
-            handshakes: Semaphore::new(HANDSHAKES.into()),
+            handshakes: Arc::new(Semaphore::new(HANDSHAKES.into())),
             idle: Mutex::default(),
             open: Arc::new(()),
             refusals: Mutex::default(),
@@ -233,7 +240,7 @@ impl ConnectionPool {
         while let Some(mut found) = idle {
             // The other idle connections have waited even longer, so they are not tried one by one.
             let beside = async {
-                sleep(SILENT).await;
+                sleep(SILENT + 2 * self.0.dsn.round_trip()).await;
                 self.end_idle();
                 self.new_or_returned().await
             };
@@ -267,6 +274,7 @@ impl ConnectionPool {
             let back = tokio::select! {
                 made = &mut connecting => match made.map_err(NoConnection::Failed)? {
                     Some(made) => return Ok((made, true)),
+                    None if inner.closed.is_cancelled() => return Err(NoConnection::Closed),
                     None => continue,
                 },
                 back = &mut turn.came_back => back,
@@ -301,40 +309,14 @@ impl ConnectionPool {
     /// Makes a connection for `place`. `None` if the server allows no more while others are open, because one of
     /// those will come back, and if the pool was replaced.
     /// While the server is starting, it tries again for as long as the caller waits.
-    async fn connect(self, place: OwnedSemaphorePermit) -> sqlx::Result<Option<PooledConnection>> {
+    async fn connect(self, mut place: OwnedSemaphorePermit) -> sqlx::Result<Option<PooledConnection>> {
         let (mut pause, longest) = PAUSES;
         loop {
-            let replaced = lock(&self.0.replaced).child_token();
-            let handshake = async {
-                // An empty pool makes one at a time, so that the first is there soon. The semaphore is never closed.
-                let share = if self.open() == 0 { HANDSHAKES } else { 1 };
-                let _turn = self.0.handshakes.acquire_many(share.into()).await;
-                connect(&self.0.dsn).await
-            };
-            // A handshake with a silent former primary must not keep its turn.
-            let Some(connected) = replaced.run_until_cancelled(Box::pin(handshake)).await else {
-                return Ok(None);
-            };
-            let error = match connected {
-                Ok(Connected { connection, behind_pooler }) => {
-                    let mut refusals = lock(&self.0.refusals);
-                    (refusals.last, refusals.pause) = (None, Duration::ZERO);
-                    drop(refusals);
-                    let (made, open) = (Instant::now(), Arc::clone(&self.0.open));
-                    let pooled = PooledConnection {
-                        connection,
-                        behind_pooler,
-                        identity: None,
-                        admitted: None,
-                        replaced,
-                        made,
-                        came_back: made,
-                        _place: place,
-                        _open: open,
-                    };
-                    return Ok(Some(pooled));
-                }
-                Err(error) => error,
+            let error;
+            (error, place) = match self.shake_hands(place).await {
+                Some(Ok(pooled)) => return Ok(Some(pooled)),
+                Some(Err(failure)) => failure,
+                None => return Ok(None),
             };
             let Some(refusal) = refusal(&error) else { return Err(error) };
             let too_many = refusal.reason == Outage::TooManyConnections;
@@ -345,6 +327,65 @@ impl ConnectionPool {
             }
             sleep(jittered(pause)).await;
             pause = longest.min(2 * pause);
+        }
+    }
+
+    /// Connects in a task of its own. The pool keeps the connection if the caller has left. `None` if the pool was replaced.
+    async fn shake_hands(&self, place: OwnedSemaphorePermit) -> Option<Handshake> {
+        // A handshake with a silent former primary must not keep its turn.
+        let replaced = lock(&self.0.replaced).child_token();
+        // An empty pool makes one at a time, so that the first is there soon.
+        let share = if self.open() == 0 { HANDSHAKES } else { 1 };
+        let turn = Arc::clone(&self.0.handshakes).acquire_many_owned(share.into());
+        let turn = replaced.run_until_cancelled(turn).await?.ok()?;
+        let (pool, (sender, made)) = (self.clone(), oneshot::channel());
+        self.0.tasks.spawn(async move {
+            let connecting = replaced.run_until_cancelled(Box::pin(pool.connect_in_turn(turn)));
+            let Some(Some(connected)) = pool.0.closed.run_until_cancelled(connecting).await else { return };
+            let handshake = match connected {
+                Ok(connected) => Ok(pool.adopt(connected, replaced, place)),
+                Err(error) => Err((error, place)),
+            };
+            if let Err(Ok(unwanted)) = sender.send(handshake) {
+                pool.put(unwanted);
+            }
+        });
+        made.await.ok()
+    }
+
+    /// A slow handshake gives up its turn, because it may never end.
+    async fn connect_in_turn(&self, turn: OwnedSemaphorePermit) -> sqlx::Result<Connected> {
+        let wait = self.0.limits.acquire;
+        let mut connecting = pin!(timeout(HANDSHAKE_PATIENCE * wait, connect(&self.0.dsn)));
+        let in_turn = timeout(wait, &mut connecting).await;
+        drop(turn);
+        let connected = match in_turn {
+            Ok(connected) => connected,
+            Err(_elapsed) => connecting.await,
+        };
+        connected.unwrap_or_else(|_| Err(io::Error::from(io::ErrorKind::TimedOut).into()))
+    }
+
+    fn adopt(
+        &self,
+        Connected { connection, behind_pooler }: Connected,
+        replaced: CancellationToken,
+        place: OwnedSemaphorePermit,
+    ) -> PooledConnection {
+        let mut refusals = lock(&self.0.refusals);
+        (refusals.last, refusals.pause) = (None, Duration::ZERO);
+        drop(refusals);
+        let made = Instant::now();
+        PooledConnection {
+            connection,
+            behind_pooler,
+            identity: None,
+            admitted: None,
+            replaced,
+            made,
+            came_back: made,
+            _place: place,
+            _open: Arc::clone(&self.0.open),
         }
     }
 

@@ -310,15 +310,14 @@ impl Database {
                 return Err(StoreError::unavailable(reason, operation, detail));
             }
             // All connections are in use, or one came back shortly before this one was wanted. So the database works,
-            // and this node or the server's accept loop is overloaded.
+            // and the circuit breaker stays closed.
             Err(NoConnection::TimedOut)
                 if self.in_use() >= inner.limits.max_open || self.worked_within(2 * inner.limits.acquire) =>
             {
-                return Err(StoreError::unavailable(
-                    Outage::Busy,
-                    operation,
-                    "no connection came back in time",
-                ));
+                let (open, most) = (self.open(), inner.limits.max_open);
+                let reason = if open < most { Outage::SlowToConnect } else { Outage::Busy };
+                let detail = format!("no connection came back in time; {open} of {most} are open");
+                return Err(StoreError::unavailable(reason, operation, detail));
             }
             Err(NoConnection::Refused(ConnectionRefusal { reason, detail })) => {
                 StoreError::unavailable(reason, operation, detail)

@@ -3,7 +3,7 @@
 use std::fmt;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
 use std::time::Duration;
 
 use hellojohn_config::value::dsn_parts::{DsnParts, InvalidDsn, SSL_CERT, SSL_ROOT_CERT, SslMode};
@@ -17,6 +17,9 @@ use zeroize::Zeroizing;
 
 const ANY_HOST: usize = usize::MAX;
 
+/// The round trips of a new connection: TCP, TLS, SCRAM and the first statements.
+const HANDSHAKE_TRIPS: u32 = 12;
+
 /// The address of a database. `Debug` shows nothing of it.
 #[derive(Clone)]
 pub struct Dsn(Arc<ParsedDsn>);
@@ -29,6 +32,7 @@ struct ParsedDsn {
     /// The place of the only host that may give connections, or [`ANY_HOST`].
     pinned_host: AtomicUsize,
     behind_pooler: AtomicBool,
+    round_trip_micros: AtomicU64,
 }
 
 /// Identifies a DSN without revealing it; for comparing within this process.
@@ -47,6 +51,7 @@ impl Dsn {
             last_host,
             pinned_host: AtomicUsize::new(ANY_HOST),
             behind_pooler,
+            round_trip_micros: AtomicU64::new(0),
         })))
     }
 
@@ -161,6 +166,22 @@ impl Dsn {
                  from now on. Add pgbouncer=true to the DSN, so that this holds from the start"
             );
         }
+    }
+
+    /// The last round trip to the primary that the watcher has measured. Zero without one.
+    pub fn round_trip(&self) -> Duration {
+        Duration::from_micros(self.0.round_trip_micros.load(Ordering::Relaxed))
+    }
+
+    pub(super) fn set_round_trip(&self, time: Duration) {
+        self.0
+            .round_trip_micros
+            .store(u64::try_from(time.as_micros()).unwrap_or(u64::MAX), Ordering::Relaxed);
+    }
+
+    /// How much longer a new connection takes because of the link.
+    pub(super) fn handshake_delay(&self) -> Duration {
+        HANDSHAKE_TRIPS * self.round_trip()
     }
 
     pub(super) fn is_primary_only(&self) -> bool {

@@ -45,6 +45,9 @@ pub enum Outage {
     /// Every connection of this node is in use.
     #[error("all connections are in use")]
     Busy,
+    /// The pool has room and its open connections work, but a new one was not made in time.
+    #[error("new connections to it take too long, because the network or the server is slow")]
+    SlowToConnect,
     /// The server has as many connections as it allows: in all, to this database, or by this role.
     #[error("it allows no more connections")]
     TooManyConnections,
@@ -151,7 +154,12 @@ impl Outage {
     pub(crate) fn is_delay(self) -> bool {
         matches!(
             self,
-            Self::TimedOut | Self::FailedRecently | Self::Busy | Self::Locked | Self::RemovingOldGeneration
+            Self::TimedOut
+                | Self::FailedRecently
+                | Self::Busy
+                | Self::SlowToConnect
+                | Self::Locked
+                | Self::RemovingOldGeneration
         )
     }
 }

@@ -24,6 +24,11 @@ pub(super) const WORKED: Duration = Duration::from_secs(2);
 const WRITE_FILE: &str = "SET LOCAL work_mem = '64kB'; SELECT count(*) FROM generate_series(1, 50000)";
 
 impl Database {
+    /// How much longer a single statement takes because of the link, with its ping and its preparation.
+    pub fn link_delay(&self) -> Duration {
+        4 * self.dsn().round_trip()
+    }
+
     /// Whether users can log in, within `deadline`.
     ///
     /// # Errors
@@ -35,6 +40,10 @@ impl Database {
             let outage = watch.outage().map(|(_, reason)| reason);
             if let Some(reason) = if outage.is_some() { outage } else { watch.fault(deadline / 2).await } {
                 return Err(StoreError::unavailable(reason, NAME, "the last probe was not committed"));
+            }
+            // On a slow link the statement would miss the deadline, and cost a connection each time. The probes show enough.
+            if watch.has_primary() && self.link_delay() > deadline {
+                return Ok(());
             }
         }
         let write = self.was_full_within(FULL) || self.is_due_to_look_for_space(LOOK_FOR_SPACE);
@@ -58,7 +67,7 @@ impl Database {
             Err(_) => StoreError::unavailable(Outage::TimedOut, NAME, "the deadline has passed"),
         };
         match error.reason() {
-            Some(Outage::Busy | Outage::TimedOut | Outage::TooManyConnections)
+            Some(Outage::Busy | Outage::SlowToConnect | Outage::TimedOut | Outage::TooManyConnections)
                 if self.worked_within(WORKED) =>
             {
                 Ok(())

@@ -129,7 +129,8 @@ impl<'a> PrimarySearch<'a> {
     }
 
     async fn ask(&self, host: usize, owner: &OwnerCheck) -> Result<ProbedPrimary, StoreError> {
-        let mut connection = within(ANSWER, connect_to_host(self.dsn, host)).await?;
+        let mut connection =
+            within(ANSWER + self.dsn.handshake_delay(), connect_to_host(self.dsn, host)).await?;
         let connected = Instant::now();
         while within(ANSWER, is_read_only(&mut connection)).await? {
             // A single name is expected to follow the primary.

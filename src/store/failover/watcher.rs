@@ -101,7 +101,10 @@ impl DatabaseWatcher {
         for round in (0..PRUNE_EVERY).cycle() {
             primary = self.check(primary).await;
             if let Some(found) = &mut primary {
+                let (probe_took, asked) = (found.sent.elapsed(), Instant::now());
                 self.read_marks(found).await;
+                // The shorter one, because a commit also waits for disks, and either can meet a short stall.
+                self.dsn.set_round_trip(probe_took.min(asked.elapsed()));
             }
             self.publish(primary.as_ref());
             match &mut primary {

@@ -14,6 +14,7 @@ use tokio::net::{UnixListener, UnixStream};
 use super::{eventually, life, registered, tenant, user};
 use crate::harness::memory_directory::memory_directory;
 use crate::harness::postgres::TestDb;
+use crate::harness::proxies::database_link::DatabaseLink;
 use crate::harness::stand_ins::silent_server::dead_port;
 
 fn settings() -> PoolSettings {
@@ -165,6 +166,22 @@ async fn connections_that_cannot_be_had_do_not_shut_out_those_that_work() {
     eventually("another connection is waited for", || async { taken.load(Ordering::Relaxed) == 1 }).await;
     held.commit().await.unwrap();
     waiting.await.unwrap().unwrap().commit().await.unwrap();
+}
+
+/// A handshake has four round trips here, so it takes longer than a caller waits.
+#[tokio::test]
+async fn a_slow_handshake_goes_on_without_its_caller_and_the_error_blames_the_link() {
+    let db = TestDb::new().await;
+    let link = DatabaseLink::to(&db).await;
+    let settings = PoolSettings { acquire_timeout: Duration::from_secs(4), ..PoolSettings::default() };
+    let pools = Pools::new(settings, Some(&Dsn::parse(&link.dsn()).unwrap()));
+    let (database, acme) = (pools.global().unwrap(), tenant("acme"));
+    database.ping(Duration::from_secs(10)).await.unwrap();
+    let _held = database.begin(&acme).await.unwrap();
+
+    link.slow_down(Duration::from_millis(1200));
+    assert_eq!(database.begin(&acme).await.unwrap_err().reason(), Some(Outage::SlowToConnect));
+    eventually("the pool has grown", || async { database.open() == 2 }).await;
 }
 
 /// PostgreSQL allows three connections and the pool twenty.

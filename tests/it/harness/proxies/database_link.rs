@@ -27,6 +27,7 @@ struct LinkFaults {
     silent: CancellationToken,
     /// The round trips that pass before one loses its answer.
     answers_left: Option<usize>,
+    round_trip: Duration,
 }
 
 impl DatabaseLink {
@@ -63,6 +64,11 @@ impl DatabaseLink {
     /// Lets all connections stay open without an answer, also new ones.
     pub(crate) fn freeze(&self) {
         self.faults.lock().unwrap().silent.cancel();
+    }
+
+    /// Delays every answer, also on open connections.
+    pub(crate) fn slow_down(&self, round_trip: Duration) {
+        self.faults.lock().unwrap().round_trip = round_trip;
     }
 
     /// Lets new connections work. Frozen ones stay so.
@@ -114,6 +120,10 @@ impl DatabaseLink {
                     let answer = &answer[..length?];
                     if answer.is_empty() || is_doomed {
                         return Ok(());
+                    }
+                    let round_trip = self.faults.lock().unwrap().round_trip;
+                    if !round_trip.is_zero() {
+                        tokio::time::sleep(round_trip).await;
                     }
                     client.write_all(answer).await?;
                 }
