@@ -159,6 +159,8 @@ pub const JOBS: &[Job] = jobs! {
     "clock", EveryNode, secs(1), secs(15), None, |node| compare_clocks(node);
     // Ends the waits for PostgreSQL while other nodes can use it.
     "outage", EveryNode, Duration::from_millis(500), secs(5), None, |node| done(node.health.compare_outage());
+    // Takes a node out of traffic while another one has a far faster link to PostgreSQL.
+    "slow link", EveryNode, Duration::from_millis(500), secs(5), None, |node| done(node.health.compare_links());
     // Copies records of control-plane writes to the global database.
     "audit", Leader, secs(5), secs(60), View, |node| node.audit.run();
     // Numbers new events and wakes their readers. It asks no database while no tenant has events.

@@ -74,7 +74,7 @@ pub struct ReadyQuery {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(extend("const" = "leader", "example" = "leader"))]
     pub role: Option<String>,
-    /// `lb`: a failing database gives 503 only if another node is ready, and a wrong clock gives 503. For load balancers.
+    /// `lb`: a failing database gives 503 only if another node is ready, and a wrong clock or a slow link to the database gives 503. For load balancers.
     #[serde(rename = "for", skip_serializing_if = "Option::is_none")]
     #[schemars(extend("example" = "lb"))]
     pub reader: Option<String>,
@@ -94,6 +94,9 @@ pub struct Readiness {
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub warnings: Vec<FailingCheck>,
     pub checks: ReadinessChecks,
+    /// The last round trip to the primary of the global database, while that works.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub db_round_trip_ms: Option<u64>,
     /// Whether the control plane's files could not be written.
     pub fs_degraded: bool,
     pub cluster: ReadyCluster,

@@ -48,6 +48,8 @@ impl HealthServices {
             clock: clock_watch,
             heartbeats: Arc::new(heartbeats),
             lost_time,
+            link: Arc::default(),
+            hashes: shared.hashes.clone(),
             default_public_url: config.lacks_public_url.then(|| config.server.public_url.to_string()),
         };
         let health = HealthService::new(

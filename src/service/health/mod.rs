@@ -10,6 +10,7 @@
 pub mod clock_watch;
 mod cluster_warnings;
 pub mod heartbeats;
+pub mod link_watch;
 pub mod lost_time;
 pub mod quorum_watch;
 pub mod second_site;
@@ -20,6 +21,7 @@ use std::time::{Duration, Instant};
 use arc_swap::ArcSwapOption;
 use hellojohn_cluster::{ControlPlane, NodeStatus, Role, Sealing};
 use hellojohn_control::View;
+use hellojohn_crypto::hash_pool::HashPool;
 use hellojohn_crypto::signer::KeyOpener;
 use hellojohn_domain::runtime::opaque_arc::OpaqueArc;
 use hellojohn_store::{Database, Outage, Pools, StoreError};
@@ -31,6 +33,7 @@ use tokio_util::sync::CancellationToken;
 use crate::health::clock_watch::ClockWatch;
 use crate::health::cluster_warnings::{public_url_warning, redundancy_warnings};
 use crate::health::heartbeats::HeartbeatWriter;
+use crate::health::link_watch::LinkWatch;
 use crate::health::lost_time::LostTimeService;
 use crate::health::quorum_watch::QuorumWatch;
 use crate::request::limits::RateLimiter;
@@ -44,7 +47,10 @@ const DATABASE_DEADLINE: Duration = Duration::from_secs(1);
 
 /// How long a load balancer's check waits for the database before it takes the last result.
 const PROMPT: Duration = Duration::from_millis(150);
-const DB_UNAVAILABLE: &str = "db_unavailable";
+/// How long a node warns of overload after it has refused a login.
+const OVERLOAD_LASTS: Duration = Duration::from_secs(10);
+/// The code of a node that cannot use the global database.
+pub const DB_UNAVAILABLE: &str = "db_unavailable";
 /// The code of a node whose cluster the global database has refused.
 pub const DB_OF_OTHER_CLUSTER: &str = "db_of_other_cluster";
 /// The code of a node that `hellojohn dev` has not filled yet.
@@ -101,6 +107,8 @@ pub struct HealthReport {
     pub database: Check,
     /// Why the global database fails, if it does.
     pub database_reason: Option<Outage>,
+    /// The last round trip to its primary, while it works.
+    pub database_round_trip: Option<Duration>,
     /// Redis, if rate limits use it. It never makes the node unready.
     pub cache: Check,
     /// Whether this node can open the active signing keys and the secrets of tenants and users.
@@ -140,6 +148,8 @@ pub struct NodeWatches {
     pub clock: Arc<ClockWatch>,
     pub heartbeats: Arc<HeartbeatWriter>,
     pub lost_time: Arc<LostTimeService>,
+    pub link: Arc<LinkWatch>,
+    pub hashes: Arc<HashPool>,
     /// The public URL of a cluster member that has none configured.
     pub default_public_url: Option<String>,
 }
@@ -263,11 +273,32 @@ impl HealthService {
             let leader = cluster.leader_id.as_deref().unwrap_or("nobody");
             failing.push(ReadinessFailure { code: "not_leader", detail: format!("the leader is {leader}") });
         }
-        let NodeWatches { clock, lost_time, default_public_url, .. } = &self.0.watches;
+        let NodeWatches { clock, lost_time, link, hashes, default_public_url, .. } = &self.0.watches;
         let mut warnings: Vec<_> = clock.warning().into_iter().chain(lost_time.warnings()).collect();
+        warnings.extend(link.warning());
+        if hashes.has_refused_within(OVERLOAD_LASTS) {
+            let detail = "more passwords arrive than its processors can hash, so some logins get `busy`";
+            warnings.push(ReadinessFailure { code: "overloaded", detail: detail.to_owned() });
+        }
         warnings.extend(redundancy_warnings(&cluster));
         warnings.extend(default_public_url.as_ref().and_then(|url| public_url_warning(url, &view)));
-        HealthReport { failing, warnings, database, database_reason, cache: self.cache(), keystore, cluster }
+        let database_round_trip = self.database_round_trip().filter(|_| database == Check::Ok);
+        let cache = self.cache();
+        HealthReport {
+            failing,
+            warnings,
+            database,
+            database_reason,
+            database_round_trip,
+            cache,
+            keystore,
+            cluster,
+        }
+    }
+
+    /// The last round trip to the primary of the global database. `None` until one is measured.
+    pub fn database_round_trip(&self) -> Option<Duration> {
+        Some(self.0.pools.global()?.dsn().round_trip()).filter(|time| !time.is_zero())
     }
 
     /// The state of the schema, for the task that checks it.
@@ -408,7 +439,7 @@ impl HealthService {
         }
         let key_ids = sealing.secretbox_ids();
         let asked = database.is_sealed_with_another_key(&key_ids);
-        let other = timeout(DATABASE_DEADLINE, asked).await.ok()?.ok()?;
+        let other = timeout(DATABASE_DEADLINE + database.link_delay(), asked).await.ok()?.ok()?;
         Some(other.then_some("the second factors of users"))
     }
 }

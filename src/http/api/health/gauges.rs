@@ -5,6 +5,7 @@ use hellojohn_cluster::{NodeStatus, Role};
 use hellojohn_control::FORMAT;
 use hellojohn_domain::databases::servers::DatabaseServers;
 use hellojohn_domain::runtime::build_info::BuildInfo;
+use hellojohn_service::health::link_watch::DB_SLOW;
 use hellojohn_service::health::second_site::learner_silence;
 use hellojohn_service::health::{HealthService, RequiredRole};
 use hellojohn_store::failover::DatabaseWatch;
@@ -23,12 +24,17 @@ pub async fn publish(health: &HealthService, build: &BuildInfo) {
     }
     metrics::gauge!("hellojohn_db_of_other_cluster")
         .set(flag(pools.global().is_some_and(Database::is_of_other_cluster)));
+    metrics::gauge!("hellojohn_db_round_trip_seconds")
+        .set(report.database_round_trip.map_or(f64::NAN, |time| time.as_secs_f64()));
+    metrics::gauge!("hellojohn_db_slow")
+        .set(flag(report.warnings.iter().any(|warning| warning.code == DB_SLOW)));
     metrics::gauge!("hellojohn_clock_differs").set(flag(health.watches().clock.is_outvoted()));
     let losses = health.watches().lost_time.open_losses();
     set_count("hellojohn_db_lost_time_databases", losses.len());
     let longest = losses.iter().map(|loss| loss.lost_time.length()).max();
     metrics::gauge!("hellojohn_db_lost_time_seconds").set(longest.unwrap_or_default().as_secs_f64());
-    // It exists from the start, so that `increase` sees the first loss.
+    // They exist from the start, so that `increase` sees the first one.
+    metrics::counter!("hellojohn_hash_refused_total").increment(0);
     metrics::counter!("hellojohn_db_went_back_total").increment(0);
     metrics::gauge!("hellojohn_keystore_failed")
         .set(flag(report.failing.iter().any(|failure| failure.code == "keystore_failed")));

@@ -1,13 +1,16 @@
-//! Whether another node can use the global database while this one cannot.
+//! Whether another node can use the global database while this one cannot, or only slowly.
 
+use std::future::ready;
+use std::pin::pin;
 use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
-use futures::StreamExt as _;
 use futures::stream::FuturesUnordered;
+use futures::{Stream, StreamExt as _};
 use hellojohn_api::operations::health::Readiness;
 use hellojohn_cluster::ControlPlane;
 use hellojohn_service::health::clock_watch::CLOCK_DIFFERS;
+use hellojohn_service::health::link_watch::{DB_SLOW, LinkWatch, SLOW_ROUND_TRIP};
 use hellojohn_service::health::{HealthReport, RequiredRole};
 use tokio::sync::Semaphore;
 use tokio::time::timeout;
@@ -17,6 +20,8 @@ use crate::server::forward::ask_readiness;
 
 /// How long a node may take to answer. Load balancers give a whole check about a second.
 const ANSWER: Duration = Duration::from_millis(300);
+/// The same for the comparison of links. The link between the nodes may be as slow as that to PostgreSQL.
+const SLOW_ANSWER: Duration = Duration::from_secs(3);
 /// How long the answers are used again.
 const FRESH: Duration = Duration::from_millis(250);
 /// Nodes notice the start and the end of a common outage at different times. A longer difference is this node's fault.
@@ -42,7 +47,8 @@ impl OtherNodes {
         let last = || self.last.lock().unwrap_or_else(PoisonError::into_inner);
         let before = last().filter(|(asked, _)| asked.elapsed() < ALONE / 2);
         if before.is_none_or(|(asked, _)| asked.elapsed() >= FRESH) {
-            let is_better = timeout(ANSWER, is_any_ready(plane)).await.unwrap_or(false);
+            let is_better =
+                timeout(ANSWER, ready_nodes(plane, ANSWER).any(|_| ready(true))).await.unwrap_or(false);
             let since = before.and_then(|(_, since)| since).unwrap_or_else(Instant::now);
             *last() = Some((Instant::now(), is_better.then_some(since)));
         }
@@ -50,18 +56,19 @@ impl OtherNodes {
     }
 }
 
-async fn is_any_ready(plane: &ControlPlane) -> bool {
+/// The other nodes that are ready and can use the database, in the order of their answers.
+fn ready_nodes(plane: &ControlPlane, within: Duration) -> impl Stream<Item = Readiness> {
     let others = plane.node().members().into_iter().filter(|member| member.name != plane.node().name());
     let asked = others.map(|member| async move {
         let body: Readiness =
-            serde_json::from_slice(&ask_readiness(plane, &member.name, ANSWER).await.ok()?).ok()?;
-        Some(body.status == "ready" && body.checks.db == "ok")
+            serde_json::from_slice(&ask_readiness(plane, &member.name, within).await.ok()?).ok()?;
+        Some(body).filter(|body| body.status == "ready" && body.checks.db == "ok")
     });
-    asked.collect::<FuturesUnordered<_>>().any(|is_ready| std::future::ready(is_ready == Some(true))).await
+    asked.collect::<FuturesUnordered<_>>().filter_map(ready)
 }
 
 impl HealthState {
-    /// The report for a load balancer. A failing database counts only if another node is ready. A wrong clock counts too.
+    /// The report for a load balancer. A failing database counts only if another node is ready. A wrong clock and a slow link count too.
     pub(super) async fn report_for_balancer(&self, wanted: RequiredRole) -> HealthReport {
         let mut report = self.health().report_promptly(wanted).await;
         if report.lacks_only_database() {
@@ -73,7 +80,9 @@ impl HealthState {
             // This node may have found the new primary too while it asked.
             report = self.health().report_promptly(wanted).await;
         }
-        report.failing.extend(report.warnings.extract_if(.., |warning| warning.code == CLOCK_DIFFERS));
+        report.failing.extend(
+            report.warnings.extract_if(.., |warning| [CLOCK_DIFFERS, DB_SLOW].contains(&warning.code)),
+        );
         report
     }
 
@@ -85,5 +94,25 @@ impl HealthState {
             None => None,
         };
         watch.set_works_elsewhere(better_for.is_some_and(|time| time >= ALONE));
+    }
+
+    /// Compares this node's link to the global database with those of the other nodes. A job calls it again and again.
+    pub async fn compare_links(&self) {
+        let (health, plane) = (self.health(), self.health().plane());
+        let own = health.database_round_trip().unwrap_or_default();
+        let mut faster = None;
+        // A permanent learner is often far away on purpose, and behind a load balancer of its own.
+        if own > SLOW_ROUND_TRIP && !plane.node().status().await.permanent_learner {
+            let in_traffic = |node: &Readiness| {
+                !node.cluster.permanent_learner
+                    && node.warnings.iter().all(|warning| warning.code != CLOCK_DIFFERS)
+            };
+            let others = ready_nodes(plane, SLOW_ANSWER).filter_map(|node| {
+                let other = node.db_round_trip_ms.filter(|_| in_traffic(&node)).map(Duration::from_millis);
+                ready(other.filter(|other| LinkWatch::is_far_slower(own, *other)))
+            });
+            faster = timeout(SLOW_ANSWER, pin!(others).next()).await.unwrap_or_default();
+        }
+        health.watches().link.note(own, faster, Instant::now());
     }
 }

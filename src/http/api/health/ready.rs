@@ -68,6 +68,7 @@ pub(super) fn answer(
             cache: report.cache.as_str().to_owned(),
             keystore: report.keystore.as_str().to_owned(),
         },
+        db_round_trip_ms: report.database_round_trip.and_then(|time| u64::try_from(time.as_millis()).ok()),
         fs_degraded: report.cluster.fs_degraded.is_some(),
         cluster: describe_cluster(&report.cluster, leader_redirects),
         raft: describe_raft(&report.cluster.raft),

@@ -67,6 +67,7 @@ fn report() -> HealthReport {
         warnings: Vec::new(),
         database: Check::Ok,
         database_reason: None,
+        database_round_trip: None,
         cache: Check::Disabled,
         keystore: Check::Ok,
         cluster,

@@ -1,5 +1,8 @@
 //! What load balancers see during an outage of PostgreSQL.
 
+use std::time::Duration;
+
+use crate::cluster::members::learners::metrics_of;
 use crate::cluster::{login, make_acme, person, wait_everywhere};
 use crate::harness::cluster::{NAMES, ProcessCluster};
 use crate::harness::node::until;
@@ -48,4 +51,23 @@ async fn a_node_leaves_the_load_balancer_only_if_another_can_do_better() {
     links[..2].iter().for_each(DatabaseLink::start);
     wait_for_statuses(&cluster, "/readyz", [200; 3]).await;
     login(&cut_off, ANN).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_node_with_a_slow_link_leaves_the_load_balancer_and_the_last_one_stays() {
+    let (mut cluster, links) = linked_cluster().await;
+    links[0].slow_down(Duration::from_millis(400));
+    wait_for_statuses(&cluster, "/readyz?for=lb", [503, 200, 200]).await;
+    let slow = cluster.api(NAMES[0]);
+    let readiness = cluster.until(NAMES[0], "ready", |response| response.status == 200).await;
+    assert_eq!(readiness["warnings"][0]["code"], "db_slow", "{readiness}");
+    assert!(readiness["db_round_trip_ms"].as_u64() >= Some(400), "{readiness}");
+    assert!(metrics_of(&cluster, NAMES[0]).await.contains("hellojohn_db_slow 1\n"));
+
+    for name in &NAMES[1..] {
+        cluster.kill9(name);
+    }
+    until("the last node is in traffic", || async { slow.get("/readyz?for=lb").await.status == 200 }).await;
+    until("it logs users in", || async { slow.post("/v1/auth/login", person(ANN)).await.status == 200 })
+        .await;
 }
