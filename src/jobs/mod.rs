@@ -217,6 +217,8 @@ pub const JOBS: &[Job] = jobs! {
     "pictures", Leader, minutes(1), minutes(10), None, |node| node.pictures.clean_bucket();
     // Reads the time of the last good backup, for its metric and the console.
     "last backup", EveryNode, secs(30), secs(30), None, |node| node.databases.look_up_last_backup();
+    // Reads the state of the WAL archive, for its metrics.
+    "wal archive", EveryNode, secs(15), secs(30), None, |node| node.databases.look_up_wal_archive();
     // Record the identities of databases that have none, and add restores to the list of changes.
     "identity", Leader, secs(2), secs(30), None, |node| node.databases.record_global_identity();
     "own identities", Leader, secs(15), minutes(10), None, |node| node.databases.record_own_identities();

@@ -7,3 +7,4 @@ pub(super) mod master_keys;
 pub mod replication;
 pub mod sealed_columns;
 pub mod tenant_generation;
+pub mod wal_archive;
