@@ -133,6 +133,14 @@ storage:
   # fewer.
   # POSTGRES_EXPECTED_STANDBYS; default: 0
   expected_standbys: 0
+  # The REST APIs of Patroni, such as `https://10.0.0.1:8008`, for `hellojohn doctor`. If the DSN has
+  # `sslrootcert`, their certificates are checked with it.
+  # POSTGRES_PATRONI_URLS; default: empty
+  patroni_urls:
+  # The metrics listeners of all members of Patroni's etcd, such as `http://10.0.0.1:2381`, for `hellojohn
+  # doctor`.
+  # POSTGRES_ETCD_URLS; default: empty
+  etcd_urls:
 
 # Control plane: the replicated configuration and its files.
 control_plane:

@@ -172,7 +172,8 @@ async fn ask(api: &ApiClient, name: Option<String>) -> NodeReadiness {
     NodeReadiness { url: api.base().clone(), name, answer }
 }
 
-fn extract_reason(failure: CommandError) -> String {
+/// The cause of a failed call, without the command's advice.
+pub fn extract_reason(failure: CommandError) -> String {
     failure.particulars.first().cloned().unwrap_or(failure.what)
 }
 

@@ -38,7 +38,7 @@ impl Healthcheck {
     }
 
     async fn ask(&self, context: &mut CommandContext<'_>) -> Result<ExitKind, CommandError> {
-        let api = own_node(&config::load_server(&context.inputs()?)?, context)?;
+        let api = own_node(&config::load_server(&context.inputs()?)?, ANSWER, context)?;
         let no_response = |error: CallError| {
             CommandError::from(error).remedy("start the node, or give this command the node's options")
         };
@@ -64,10 +64,15 @@ impl Healthcheck {
     }
 }
 
-fn own_node(server: &ServerConfig, context: &CommandContext<'_>) -> Result<ApiClient, CommandError> {
+/// A client for the node on this host, at its listener.
+pub fn own_node(
+    server: &ServerConfig,
+    limit: Duration,
+    context: &CommandContext<'_>,
+) -> Result<ApiClient, CommandError> {
     let base = BaseUrl::of_listener(&server.addr, server.tls().is_some())
         .map_err(|invalid| CommandError::failed(format!("SERVER_ADDR {}", invalid.reason)))?;
-    let limits = RetryLimits { connect: ANSWER, answer: ANSWER, ..RetryLimits::default() };
+    let limits = RetryLimits { connect: limit, answer: limit, ..RetryLimits::default() };
     let hosts = AllowedHosts::new(base.clone(), Vec::new());
     let api = ApiClient::new(base, hosts, limits, Arc::clone(&context.rng))?;
     Ok(match server.tls() {

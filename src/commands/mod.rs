@@ -105,6 +105,7 @@ fn dispatch(command: TopCommand, context: &mut CommandContext<'_>) -> Result<Exi
         TopCommand::Completions(completions) => completions.run(context),
         TopCommand::Man(man) => man.run(context),
         TopCommand::New(service) => service.run(context),
+        TopCommand::Doctor(doctor) => doctor.run(context),
         TopCommand::Healthcheck(check) => check.run(context),
         TopCommand::Migrate(migrate) => migrate.run(context),
         TopCommand::Seed(seed) => seed.run(context),

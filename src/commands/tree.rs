@@ -24,6 +24,7 @@ use hellojohn_host::admin::AllAdminCommands;
 use hellojohn_host::backup::{CreateBackup, RestoreBackup};
 use hellojohn_host::cluster::AllClusterCommands;
 use hellojohn_host::databases::AllDatabasesCommands;
+use hellojohn_host::doctor::DoctorCommand;
 use hellojohn_host::migrate::Migrate;
 use hellojohn_host::seed::Seed;
 use hellojohn_host::site::SiteCommand;
@@ -50,6 +51,7 @@ static VERSION: LazyLock<String> = LazyLock::new(|| crate::BUILD.to_string());
   hellojohn --config config.yaml              # run a node
   hellojohn config check                      # validate the configuration
   hellojohn cluster status --all              # show the state of every node
+  hellojohn doctor                            # find out what is wrong
   export HELLOJOHN_BEARER=$(hellojohn admin mint-token)
   hellojohn admin tenants put acme --name Acme
 
@@ -142,6 +144,7 @@ pub enum TopCommand {
     /// Check and show the configuration
     #[command(subcommand)]
     Config(ConfigCommand),
+    Doctor(DoctorCommand),
     Healthcheck(Healthcheck),
     Completions(Completions),
     Man(Man),

@@ -4,3 +4,4 @@ pub mod mail;
 pub mod outbound;
 pub mod providers;
 pub mod saml;
+pub mod status_page;

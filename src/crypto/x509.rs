@@ -35,6 +35,12 @@ pub enum OaepHash {
     Sha256,
 }
 
+/// When a TLS server's certificate expires.
+pub fn expiry_of(der: &[u8]) -> Option<Timestamp> {
+    let (_, certificate) = x509_parser::parse_x509_certificate(der).ok()?;
+    Some(Timestamp::from_secs(certificate.validity().not_after.timestamp()))
+}
+
 /// A certificate.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PinnedCertificate {

@@ -10,6 +10,7 @@ pub mod claimant;
 pub mod cluster;
 pub mod databases;
 pub mod derived_key;
+pub mod doctor;
 mod error;
 mod generation;
 pub mod heartbeat_file;

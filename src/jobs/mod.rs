@@ -161,6 +161,8 @@ pub const JOBS: &[Job] = jobs! {
     "outage", EveryNode, Duration::from_millis(500), secs(5), None, |node| done(node.health.compare_outage());
     // Takes a node out of traffic while another one has a far faster link to PostgreSQL.
     "slow link", EveryNode, Duration::from_millis(500), secs(5), None, |node| done(node.health.compare_links());
+    // Examines the installation while an administrator has the cluster page open.
+    "doctor", EveryNode, Duration::from_millis(500), secs(30), None, |node| done(node.health.diagnose_if_wanted());
     // Copies records of control-plane writes to the global database.
     "audit", Leader, secs(5), secs(60), View, |node| node.audit.run();
     // Numbers new events and wakes their readers. It asks no database while no tenant has events.

@@ -13,6 +13,7 @@ pub mod console;
 pub mod control_plane;
 pub mod databases;
 pub mod delivery;
+pub mod doctor;
 pub mod error;
 pub mod events;
 pub mod factors;

@@ -60,6 +60,13 @@ impl Dsn {
         self.0.parts.files.iter().filter_map(|(parameter, path)| load(parameter, path).err()).collect()
     }
 
+    /// The certificates in the file of `sslrootcert`, if it can be read.
+    pub fn root_certificates(&self) -> Option<String> {
+        let (parameter, path) =
+            self.0.parts.files.iter().find(|(parameter, _)| *parameter == SSL_ROOT_CERT)?;
+        Some(load(parameter, path).ok()?.text.expose().to_owned())
+    }
+
     /// Whether a node of e250931 can use it.
     pub fn is_known_to_first_release(&self) -> bool {
         self.0.parts.is_of_first_release

@@ -97,6 +97,9 @@ pub struct Readiness {
     /// The last round trip to the primary of the global database, while that works.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub db_round_trip_ms: Option<u64>,
+    /// The issuer of tenants without their own, once the cluster is formed. It must be the same at all nodes.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub issuer: Option<String>,
     /// Whether the control plane's files could not be written.
     pub fs_degraded: bool,
     pub cluster: ReadyCluster,

@@ -23,6 +23,7 @@ pub mod consents;
 pub mod data_export;
 pub mod databases;
 pub mod discovery;
+pub mod doctor;
 pub mod events;
 pub mod explain;
 pub mod files;
@@ -68,6 +69,7 @@ const AREAS: &[&[&OperationSpec]] = &[
     data_export::OPERATIONS,
     databases::OPERATIONS,
     discovery::OPERATIONS,
+    doctor::OPERATIONS,
     events::OPERATIONS,
     explain::OPERATIONS,
     files::OPERATIONS,

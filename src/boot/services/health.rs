@@ -4,9 +4,11 @@ use std::sync::Arc;
 
 use hellojohn_host::heartbeat_file::HeartbeatFile;
 use hellojohn_http::api::health::HealthState;
+use hellojohn_http::api::health::doctor::NodeDoctor;
 use hellojohn_http::api::health::state::HealthParts;
 use hellojohn_http::server::error::leader::LeaderRedirects;
 use hellojohn_service::ServiceBase;
+use hellojohn_service::doctor::Doctor;
 use hellojohn_service::health::clock_watch::ClockWatch;
 use hellojohn_service::health::heartbeats::HeartbeatWriter;
 use hellojohn_service::health::lost_time::LostTimeService;
@@ -66,6 +68,7 @@ impl HealthServices {
         let state = HealthState::new(HealthParts {
             build: crate::BUILD,
             health,
+            doctor: NodeDoctor::new(Doctor::new(config.clone(), clock.clone()), stores.clone()),
             leader_redirects: redirects.clone(),
             metrics: process.metrics.clone(),
             process_metrics: Box::new(move || process_metrics::render(started, &directory)),

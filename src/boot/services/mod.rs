@@ -194,7 +194,5 @@ impl Services {
 }
 
 pub(super) fn mail_server(config: &Config, outbound: OutboundClient) -> Result<SmtpClient, BootError> {
-    let authorities = config.smtp.ca_file.as_ref().map(|pem| pem.text.expose());
-    SmtpClient::new(authorities, config.smtp.helo_name.as_deref(), outbound)
-        .map_err(BootError::MailAuthorities)
+    SmtpClient::configured(config, outbound).map_err(BootError::MailAuthorities)
 }

@@ -5,6 +5,7 @@ use std::time::Duration;
 use crate::section_reader::SectionReader;
 use crate::setting::{RawValue, section};
 use crate::value::dsn::{self, PostgresUrl};
+use crate::value::url::{BaseUrl, base_urls};
 use crate::value::{Invalid, duration, quoted, switch, whole};
 
 /// The kind of database; there is one.
@@ -38,6 +39,11 @@ section! {
         lost_time_ends_sessions: bool = Literal("0"), env ["POSTGRES_LOST_TIME_ENDS_SESSIONS"], Public, switch;
         /// How many standbys the global database should have. The alert `HellojohnStandbyLost` lasts while it has fewer.
         expected_standbys: u32 = Literal("0"), env ["POSTGRES_EXPECTED_STANDBYS"], Public, whole(0, 32);
+        /// The REST APIs of Patroni, such as `https://10.0.0.1:8008`, for `hellojohn doctor`. If the DSN has
+        /// `sslrootcert`, their certificates are checked with it.
+        patroni_urls: Vec<BaseUrl> = Literal(""), env ["POSTGRES_PATRONI_URLS"], Public, base_urls;
+        /// The metrics listeners of all members of Patroni's etcd, such as `http://10.0.0.1:2381`, for `hellojohn doctor`.
+        etcd_urls: Vec<BaseUrl> = Literal(""), env ["POSTGRES_ETCD_URLS"], Public, base_urls;
     }
 }
 

@@ -98,6 +98,11 @@ pub(crate) fn base_url(raw: &RawValue) -> Result<BaseUrl, Invalid> {
     BaseUrl::parse(raw.text()?)
 }
 
+/// A list of base URLs.
+pub(crate) fn base_urls(raw: &RawValue) -> Result<Vec<BaseUrl>, Invalid> {
+    each(raw, BaseUrl::parse)
+}
+
 /// Origins as browsers write them in the `Origin` header: `scheme://host[:port]`, lower-case, no path.
 pub(crate) fn origins(raw: &RawValue) -> Result<Vec<String>, Invalid> {
     each(raw, parse_origin)

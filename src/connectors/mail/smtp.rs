@@ -6,6 +6,7 @@ use std::net::{IpAddr, SocketAddr};
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
+use hellojohn_config::Config;
 use hellojohn_control::documents::SmtpTls;
 use hellojohn_crypto::opaque_token::TokenKind;
 use hellojohn_crypto::secret::SecretString;
@@ -126,6 +127,23 @@ impl SmtpClient {
             smtp.parameters("localhost").map_err(|error| error.to_string())?;
         }
         Ok(smtp)
+    }
+
+    /// A client with the settings `SMTP_CA_FILE` and `SMTP_HELO_NAME`.
+    ///
+    /// # Errors
+    /// Those of [`Self::new`].
+    pub fn configured(config: &Config, outbound: OutboundClient) -> Result<Self, String> {
+        let authorities = config.smtp.ca_file.as_ref().map(|pem| pem.text.expose());
+        Self::new(authorities, config.smtp.helo_name.as_deref(), outbound)
+    }
+
+    /// Connects and logs in, and sends nothing.
+    pub async fn try_login(&self, server: &MailServer, limit: Duration) -> Result<(), SendError> {
+        let silent = |_| SendError::Unreachable(format!("no answer within {} s", limit.as_secs()));
+        let mut connection = timeout(limit, self.connect(server)).await.map_err(silent)??;
+        drop(timeout(QUIT, connection.abort()).await);
+        Ok(())
     }
 
     /// Sends the mail.

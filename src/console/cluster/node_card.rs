@@ -4,13 +4,12 @@ use std::collections::BTreeMap;
 
 use hellojohn_api::operations::health::{Readiness, ReadyPeer};
 use hellojohn_control::Timestamp;
+use hellojohn_service::doctor::PEER_CLOCK_MS;
 use hellojohn_service::health::DB_OF_OTHER_CLUSTER;
 use serde::Serialize;
 
 /// A certificate that expires within this many days is marked.
 const CERTIFICATE_DAYS: i64 = 30;
-/// A clock that differs by more milliseconds than this is marked.
-const CLOCK_MS: u64 = 1000;
 
 /// A leader that was cut off may still have its role, so it needs a quorum too.
 pub(super) fn leads(node: &Readiness) -> bool {
@@ -64,7 +63,7 @@ impl NodeCard {
                 .map(|millis| Timestamp::from_millis(now.millis().saturating_sub_unsigned(millis))),
             lag: at_leader.and_then(|peer| peer.lag),
             clock,
-            clock_is_off: clock.is_some_and(|ahead| ahead.unsigned_abs() > CLOCK_MS),
+            clock_is_off: clock.is_some_and(|ahead| ahead.unsigned_abs() > PEER_CLOCK_MS),
             certificate_ends_soon: ends
                 .is_some_and(|ends| ends.secs() - now.secs() < CERTIFICATE_DAYS * 86_400),
         }

@@ -6,6 +6,7 @@ use futures::future::join_all;
 use hellojohn_api::json::from_value;
 use hellojohn_api::operations::cluster::{StepDown, StepDownRequest};
 use hellojohn_api::operations::databases::LostTimeOfDatabase;
+use hellojohn_api::operations::doctor::Diagnosis;
 use hellojohn_api::operations::health::Readiness;
 use hellojohn_cluster::MemberStatus;
 use hellojohn_control::Timestamp;
@@ -25,6 +26,8 @@ struct ClusterPage {
     at: Timestamp,
     works: [(&'static str, bool); 3],
     has_no_spare_voter: bool,
+    /// `None` until the first examination has ended.
+    diagnosis: Option<Diagnosis>,
     last_backup: Option<LastBackup>,
     nodes: Vec<NodeCard>,
     database: Option<DatabaseCards>,
@@ -95,6 +98,7 @@ async fn ask_nodes(visit: &Visit) -> Result<ClusterPage, ApiProblem> {
             ("keys", answers.values().any(serves_keys)),
         ],
         has_no_spare_voter,
+        diagnosis: app.health.recent_diagnosis(),
         last_backup: app.databases.last_backup(),
         nodes: nodes.collect(),
         database: DatabaseCards::of(reports.iter().flatten()),

@@ -49,8 +49,7 @@ const DATABASE_DEADLINE: Duration = Duration::from_secs(1);
 const PROMPT: Duration = Duration::from_millis(150);
 /// How long a node warns of overload after it has refused a login.
 const OVERLOAD_LASTS: Duration = Duration::from_secs(10);
-/// The code of a node that cannot use the global database.
-pub const DB_UNAVAILABLE: &str = "db_unavailable";
+const DB_UNAVAILABLE: &str = "db_unavailable";
 /// The code of a node whose cluster the global database has refused.
 pub const DB_OF_OTHER_CLUSTER: &str = "db_of_other_cluster";
 /// The code of a node that `hellojohn dev` has not filled yet.
@@ -113,6 +112,8 @@ pub struct HealthReport {
     pub cache: Check,
     /// Whether this node can open the active signing keys and the secrets of tenants and users.
     pub keystore: Check,
+    /// The issuer of tenants without their own. `None` until the cluster is formed.
+    pub issuer: Option<String>,
     /// The state of the control plane.
     pub cluster: NodeStatus,
 }
@@ -292,6 +293,7 @@ impl HealthService {
             database_round_trip,
             cache,
             keystore,
+            issuer: view.formation().map(|_| view.global_issuer().to_owned()),
             cluster,
         }
     }

@@ -70,3 +70,19 @@ async fn the_cluster_page_shows_a_second_site_that_is_not_connected() {
     root.visit("/cluster").await.says(200, card);
     world.end().await;
 }
+
+#[tokio::test]
+async fn the_cluster_page_asks_for_the_checks_of_doctor_and_shows_them() {
+    let world = World::with_console().await;
+    let (mut root, _) = world.in_console("local", ROOT).await;
+    let made_at = "2020-03-04T03:00:00Z".parse().unwrap();
+    let record = BackupRecord { made_at, place: "old".to_owned(), key_ids: Vec::new(), is_complete: true };
+    world.db.database().record_backup(&record, &[]).await.unwrap();
+    world.state.health.diagnose_if_wanted().await;
+    root.visit("/cluster").await.says(200, "The checks are running");
+
+    world.state.health.diagnose_if_wanted().await;
+    root.visit("/cluster/live").await.says(200, "data-finding=\"backup_old\"");
+    root.visit("/cluster").await.says(200, "Run <code>hellojohn backup</code>");
+    world.end().await;
+}

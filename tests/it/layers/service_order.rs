@@ -39,6 +39,7 @@ const ORDER: &[&str] = &[
     "upkeep",
     "control_plane",
     "databases",
+    "doctor",
     "console",
 ];
 

@@ -2,12 +2,14 @@
 
 use std::time::Duration;
 
+use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
 use hellojohn_api::operations::cluster::{
     AddMember, ClusterMember, ClusterResponse, GetCluster, NewMember, PromoteMember, RaiseFormat,
     RaisedFormat, RemoveMember, StepDown, StepDownRequest, StepDownResponse,
 };
+use hellojohn_api::operations::doctor::{Diagnosis, GetDiagnosis};
 use hellojohn_cluster::{Handover, MemberStatus};
 use hellojohn_config::sections::cluster::NodeName;
 use hellojohn_service::audit::Administrator;
@@ -17,6 +19,7 @@ use hellojohn_service::user_store::UserStores;
 use hellojohn_service::{Code, Error, WriteContext};
 
 use super::answer::AdminAnswer;
+use crate::api::health::HealthState;
 use crate::server::extract::{Extracted, JsonBody, OptionalJsonBody, PathParam, Segment};
 use crate::server::read_view::{ReadView, set_applied};
 use crate::server::router::TypedResponse;
@@ -27,6 +30,7 @@ use crate::{ApiResult, Surface};
 pub(super) fn surface() -> Surface<AppState> {
     Surface::new()
         .serve(GetCluster, get)
+        .serve(GetDiagnosis, diagnose)
         .serve(AddMember, add)
         .serve(PromoteMember, promote)
         .serve(RemoveMember, remove)
@@ -62,6 +66,10 @@ async fn get(
         database,
     };
     Ok(AdminAnswer::list(applied_index, response))
+}
+
+async fn diagnose(State(health): State<HealthState>) -> Json<Diagnosis> {
+    Json(health.diagnose().await)
 }
 
 impl PathParam for NodeName {

@@ -1,5 +1,6 @@
 //! `/livez`, `/readyz` and `/metrics`.
 
+pub mod doctor;
 pub mod gauges;
 mod other_nodes;
 mod ready;

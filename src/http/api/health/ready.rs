@@ -54,12 +54,26 @@ pub(super) fn answer(
     build: &BuildInfo,
 ) -> Response {
     let is_ready = report.failing.is_empty();
+    let status = if is_ready { StatusCode::OK } else { StatusCode::SERVICE_UNAVAILABLE };
+    let mut response = (status, Json(describe(report, leader_redirects, build))).into_response();
+    set_applied(response.headers_mut(), report.cluster.raft.applied_index);
+    if !is_ready {
+        response.headers_mut().insert(header::RETRY_AFTER, HeaderValue::from_static("1"));
+    }
+    response
+}
+
+pub(super) fn describe(
+    report: &HealthReport,
+    leader_redirects: &BTreeMap<String, String>,
+    build: &BuildInfo,
+) -> Readiness {
     let shown = |failure: &ReadinessFailure| FailingCheck {
         code: failure.code.to_owned(),
         detail: failure.detail.clone(),
     };
-    let body = Readiness {
-        status: if is_ready { "ready" } else { "unavailable" }.to_owned(),
+    Readiness {
+        status: if report.failing.is_empty() { "ready" } else { "unavailable" }.to_owned(),
         code: report.failing.first().map(|failure| failure.code.to_owned()),
         failing: report.failing.iter().map(shown).collect(),
         warnings: report.warnings.iter().map(shown).collect(),
@@ -69,6 +83,7 @@ pub(super) fn answer(
             keystore: report.keystore.as_str().to_owned(),
         },
         db_round_trip_ms: report.database_round_trip.and_then(|time| u64::try_from(time.as_millis()).ok()),
+        issuer: report.issuer.clone(),
         fs_degraded: report.cluster.fs_degraded.is_some(),
         cluster: describe_cluster(&report.cluster, leader_redirects),
         raft: describe_raft(&report.cluster.raft),
@@ -77,14 +92,7 @@ pub(super) fn answer(
             commit: build.commit.to_owned(),
             format: build.format,
         }),
-    };
-    let status = if is_ready { StatusCode::OK } else { StatusCode::SERVICE_UNAVAILABLE };
-    let mut response = (status, Json(body)).into_response();
-    set_applied(response.headers_mut(), report.cluster.raft.applied_index);
-    if !is_ready {
-        response.headers_mut().insert(header::RETRY_AFTER, HeaderValue::from_static("1"));
     }
-    response
 }
 
 fn describe_cluster(node: &NodeStatus, leader_redirects: &BTreeMap<String, String>) -> ReadyCluster {

@@ -11,6 +11,7 @@ use hellojohn_service::health::lost_time::LostTimeService;
 use metrics_exporter_prometheus::PrometheusHandle;
 use tokio_util::sync::CancellationToken;
 
+use super::doctor::NodeDoctor;
 use super::other_nodes::OtherNodes;
 use crate::server::error::leader::LeaderRedirects;
 
@@ -20,6 +21,8 @@ pub struct HealthParts {
     pub build: BuildInfo,
     /// Checks this node.
     pub health: HealthService,
+    /// Checks the whole installation.
+    pub doctor: NodeDoctor,
     /// `LEADER_REDIRECTS`, by node.
     pub leader_redirects: LeaderRedirects,
     /// The recorder of the process.
@@ -71,6 +74,10 @@ impl HealthState {
     /// The service that tracks the time that a database has lost.
     pub fn lost_time(&self) -> &LostTimeService {
         &self.0.health.watches().lost_time
+    }
+
+    pub(super) fn doctor(&self) -> &NodeDoctor {
+        &self.0.doctor
     }
 
     pub(super) fn other_nodes(&self) -> &OtherNodes {

@@ -68,6 +68,7 @@ fn report() -> HealthReport {
         database: Check::Ok,
         database_reason: None,
         database_round_trip: None,
+        issuer: None,
         cache: Check::Disabled,
         keystore: Check::Ok,
         cluster,

@@ -10,7 +10,7 @@ use crate::{Database, StoreError};
 const INSERT: &str = "INSERT INTO backups (made_at, place, key_ids, is_complete) VALUES ($1, $2, $3, $4) ON CONFLICT DO NOTHING";
 const DELETE: &str = "DELETE FROM backups WHERE place = ANY($1)";
 const ALL: &str = "SELECT made_at, place, key_ids, is_complete FROM backups ORDER BY made_at DESC";
-const LAST: &str = "SELECT max(made_at) AS made_at FROM backups WHERE is_complete";
+pub(crate) const LAST: &str = "SELECT max(made_at) AS made_at FROM backups WHERE is_complete";
 
 /// An archive that `hellojohn backup` wrote.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -1,5 +1,6 @@
 //! Three nodes whose PostgreSQL or Redis fails, moves or migrates.
 
+mod doctor;
 mod migrate_command;
 pub(crate) mod outage;
 mod postgres_crash;

@@ -53,7 +53,7 @@ async fn register(nodes: Vec<NodeApi>, client: usize, stop: Arc<AtomicBool>) -> 
     told
 }
 
-async fn server(directory: &std::path::Path) -> PrivatePostgres {
+pub(super) async fn server(directory: &std::path::Path) -> PrivatePostgres {
     PrivatePostgres::start(PrivatePostgresOptions::kept(directory.join("pg"))).await.unwrap()
 }
 
@@ -158,7 +158,7 @@ async fn no_acknowledged_registration_is_lost_when_postgresql_is_killed_under_lo
     load.check().await;
 }
 
-fn socket(directory: &tempfile::TempDir) -> String {
+pub(super) fn socket(directory: &tempfile::TempDir) -> String {
     directory.path().join("pg/run").display().to_string()
 }
 
