@@ -37,6 +37,8 @@ pub const DEFAULT_QUEUE: usize = 64;
 const MAX_WORKERS: usize = 256;
 /// A job that would wait longer is refused at once, so that its user does not give up in the queue.
 const LONGEST_WAIT: Duration = Duration::from_secs(3);
+/// Three refusals within this time are overload.
+const OVERLOAD: Duration = Duration::from_secs(10);
 /// How long a thread without work keeps the memory of its hashes.
 const KEEPS_MEMORY: Duration = Duration::from_secs(30);
 
@@ -132,14 +134,15 @@ struct HashQueue {
     admitted: HashMap<String, usize>,
     inflight: usize,
     retries: RetryTimes,
-    /// When the last job was refused for lack of room.
-    refused: Option<Instant>,
+    /// When the last jobs were refused for lack of room, the newest first.
+    refused: [Option<Instant>; 3],
     closing: bool,
 }
 
 impl HashQueue {
     fn refuse(&mut self) -> HashPoolError {
-        self.refused = Some(Instant::now());
+        self.refused.rotate_right(1);
+        self.refused[0] = Some(Instant::now());
         metrics::counter!("hellojohn_hash_refused_total").increment(1);
         HashPoolError::Busy
     }
@@ -342,7 +345,8 @@ impl HashPool {
         // Logins that arrive together all find the queue empty. They must not all go on to the database.
         let admitted = state.admitted.entry(tenant.to_owned()).or_default();
         if *admitted / 2 >= queue.saturating_add(workers) {
-            return Err(state.refuse());
+            // With an empty queue they wait for the database, and not for a processor.
+            return Err(if state.queue.len() == 0 { HashPoolError::Busy } else { state.refuse() });
         }
         *admitted += 1;
         Ok(AdmittedLogin { pool: self, tenant })
@@ -359,9 +363,9 @@ impl HashPool {
         self.shared.state().retries.take(Instant::now())
     }
 
-    /// Whether a job was refused for lack of room within this time.
-    pub fn has_refused_within(&self, time: Duration) -> bool {
-        self.shared.state().refused.is_some_and(|refused| refused.elapsed() < time)
+    /// Whether several jobs were refused for lack of room a moment ago.
+    pub fn is_overloaded(&self) -> bool {
+        self.shared.state().refused.iter().all(|refused| refused.is_some_and(|at| at.elapsed() < OVERLOAD))
     }
 
     /// How busy the pool is right now.

@@ -113,9 +113,10 @@ async fn a_login_that_would_wait_too_long_is_refused_although_the_queue_has_plac
     for waiting in 0..=2 {
         accepted.push(spawn_hash(&pool, (waiting, 1)).await);
     }
-    assert!(!pool.has_refused_within(Duration::MAX));
-    assert_eq!(pool.admit("acme").map(drop), Err(HashPoolError::Busy));
-    assert!(pool.has_refused_within(Duration::MAX));
+    for is_overloaded in [false, false, true] {
+        assert_eq!(pool.admit("acme").map(drop), Err(HashPoolError::Busy));
+        assert_eq!(pool.is_overloaded(), is_overloaded);
+    }
     assert!(pool.admit("calm").is_ok(), "another tenant gets the next turn");
     assert!(
         WAITED_SINCE.sync_scope(Instant::now(), || pool.admit("acme").is_ok()),
@@ -134,6 +135,7 @@ fn logins_that_arrive_together_are_limited_for_each_tenant() {
     let admitted: Vec<_> = (0..100).filter_map(|_| pool.admit("storm").ok()).collect();
     assert_eq!(admitted.len(), 6);
     assert!(pool.admit("calm").is_ok());
+    assert!(!pool.is_overloaded(), "no hash waits");
     drop(admitted);
     assert!(pool.shared.state().admitted.is_empty());
 }
