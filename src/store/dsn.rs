@@ -176,7 +176,7 @@ impl Dsn {
     }
 
     /// The last round trip to the primary that the watcher has measured. Zero without one.
-    pub fn round_trip(&self) -> Duration {
+    pub(super) fn round_trip(&self) -> Duration {
         Duration::from_micros(self.0.round_trip_micros.load(Ordering::Relaxed))
     }
 

@@ -26,7 +26,12 @@ const WRITE_FILE: &str = "SET LOCAL work_mem = '64kB'; SELECT count(*) FROM gene
 impl Database {
     /// How much longer a single statement takes because of the link, with its ping and its preparation.
     pub fn link_delay(&self) -> Duration {
-        4 * self.dsn().round_trip()
+        4 * self.round_trip().unwrap_or_default()
+    }
+
+    /// The last round trip to the primary. `None` unless the watcher is connected to it.
+    pub fn round_trip(&self) -> Option<Duration> {
+        self.dsn().pinned_host().map(|_| self.dsn().round_trip()).filter(|time| !time.is_zero())
     }
 
     /// Whether users can log in, within `deadline`.
@@ -42,7 +47,7 @@ impl Database {
                 return Err(StoreError::unavailable(reason, NAME, "the last probe was not committed"));
             }
             // On a slow link the statement would miss the deadline, and cost a connection each time. The probes show enough.
-            if watch.has_primary() && self.link_delay() > deadline {
+            if self.link_delay() > deadline && !self.was_full_within(FULL) {
                 return Ok(());
             }
         }

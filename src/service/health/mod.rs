@@ -47,8 +47,6 @@ const DATABASE_DEADLINE: Duration = Duration::from_secs(1);
 
 /// How long a load balancer's check waits for the database before it takes the last result.
 const PROMPT: Duration = Duration::from_millis(150);
-/// How long a node warns of overload after it has refused a login.
-const OVERLOAD_LASTS: Duration = Duration::from_secs(10);
 const DB_UNAVAILABLE: &str = "db_unavailable";
 /// The code of a node whose cluster the global database has refused.
 pub const DB_OF_OTHER_CLUSTER: &str = "db_of_other_cluster";
@@ -277,7 +275,7 @@ impl HealthService {
         let NodeWatches { clock, lost_time, link, hashes, default_public_url, .. } = &self.0.watches;
         let mut warnings: Vec<_> = clock.warning().into_iter().chain(lost_time.warnings()).collect();
         warnings.extend(link.warning());
-        if hashes.has_refused_within(OVERLOAD_LASTS) {
+        if hashes.is_overloaded() {
             let detail = "more passwords arrive than its processors can hash, so some logins get `busy`";
             warnings.push(ReadinessFailure { code: "overloaded", detail: detail.to_owned() });
         }
@@ -298,9 +296,9 @@ impl HealthService {
         }
     }
 
-    /// The last round trip to the primary of the global database. `None` until one is measured.
+    /// The last round trip to the primary of the global database. `None` while none is measured.
     pub fn database_round_trip(&self) -> Option<Duration> {
-        Some(self.0.pools.global()?.dsn().round_trip()).filter(|time| !time.is_zero())
+        self.0.pools.global()?.round_trip()
     }
 
     /// The state of the schema, for the task that checks it.

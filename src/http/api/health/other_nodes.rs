@@ -99,7 +99,9 @@ impl HealthState {
     /// Compares this node's link to the global database with those of the other nodes. A job calls it again and again.
     pub async fn compare_links(&self) {
         let (health, plane) = (self.health(), self.health().plane());
-        let own = health.database_round_trip().unwrap_or_default();
+        let link = &health.watches().link;
+        let own =
+            link.round_trip_to_compare(health.database_round_trip().unwrap_or_default(), Instant::now());
         let mut faster = None;
         // A permanent learner is often far away on purpose, and behind a load balancer of its own.
         if own > SLOW_ROUND_TRIP && !plane.node().status().await.permanent_learner {
@@ -113,6 +115,6 @@ impl HealthState {
             });
             faster = timeout(SLOW_ANSWER, pin!(others).next()).await.unwrap_or_default();
         }
-        health.watches().link.note(own, faster, Instant::now());
+        link.note(own, faster, Instant::now());
     }
 }
