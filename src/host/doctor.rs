@@ -10,20 +10,20 @@ use std::sync::Arc;
 
 use clap::Args;
 use futures::future::join_all;
-use hellojohn_api::operations::doctor::{Diagnosis, FindingSeverity};
+use hellojohn_api::operations::doctor::{Diagnosis, FindingSeverity, SkippedCheck};
 use hellojohn_api::operations::health::{GetReadiness, Readiness};
 use hellojohn_cli::cluster::extract_reason;
 use hellojohn_cli::context::CommandContext;
 use hellojohn_cli::error::{CommandError, ExitKind};
 use hellojohn_cli::healthcheck::own_node;
-use hellojohn_cli::runtime::block_on;
+use hellojohn_cli::runtime::runtime;
 use hellojohn_cli::terminal::printable;
 use hellojohn_client::{AllowedHosts, ApiClient, RetryLimits};
 use hellojohn_config::{Config, Loaded, ShownSetting, Source};
 use hellojohn_service::doctor::{Doctor, ExaminedNode, RESPONSE_LIMIT};
 use serde_json::{Value, json};
 
-use crate::migrate::tenant_databases::tenant_databases;
+use crate::migrate::tenant_databases::{tenant_databases, unreadable_tenants};
 use crate::node::{node_config, node_name};
 
 /// Find out what is wrong with the installation
@@ -46,7 +46,11 @@ pub struct DoctorCommand {
 
 impl DoctorCommand {
     pub fn run(&self, context: &mut CommandContext<'_>) -> Result<ExitKind, CommandError> {
-        block_on(self.examine(context))
+        let runtime = runtime()?;
+        let exit = runtime.block_on(self.examine(context));
+        // A look-up at a silent name server would hold up the exit.
+        runtime.shutdown_background();
+        exit
     }
 
     async fn examine(&self, context: &mut CommandContext<'_>) -> Result<ExitKind, CommandError> {
@@ -56,9 +60,14 @@ impl DoctorCommand {
         let tenants = tenant_databases(&config, context)?.into_iter();
         let tenants = tenants.map(|tenant| (tenant.slug, tenant.dsn.map_err(|error| error.what))).collect();
         let nodes = open_nodes(&config, context)?;
+        let unreadable = unreadable_tenants(&config);
         let doctor = Doctor::new(Arc::new(config), Arc::clone(&context.clock));
-        let examination = doctor.examine(examine_nodes(nodes), tenants).await;
-        let diagnosis = examination.diagnose();
+        let examination = doctor.examine(|| examine_nodes(&nodes), tenants).await;
+        let mut diagnosis = examination.diagnose();
+        diagnosis.not_checked.extend(unreadable.map(|error| SkippedCheck {
+            subject: "the databases of tenants".to_owned(),
+            detail: format!("the node's files cannot be read: {error}; run this as the node's user"),
+        }));
         context.terminal.show(&json!(diagnosis), || describe(&diagnosis))?;
         if let Some(path) = &self.bundle {
             let settings: BTreeMap<_, _> = sources.iter().filter_map(shareable_setting).collect();
@@ -105,17 +114,21 @@ fn open_nodes(
     Ok(nodes)
 }
 
-async fn examine_nodes(nodes: BTreeMap<String, Option<ApiClient>>) -> Vec<ExaminedNode> {
-    let asked = nodes.into_iter().map(|(name, client)| async move {
+async fn examine_nodes(nodes: &BTreeMap<String, Option<ApiClient>>) -> Vec<ExaminedNode> {
+    let asked = nodes.iter().map(|(name, client)| async move {
+        let name = name.clone();
         let Some(client) = client else { return ExaminedNode { name, readiness: None } };
-        let readiness = ask_node(&client).await.map_err(|why| format!("{why} ({})", client.base()));
+        let readiness = ask_node(client).await.map_err(|why| format!("{why}, at {}", client.base()));
         ExaminedNode { name, readiness: Some(readiness) }
     });
     join_all(asked).await
 }
 
 async fn ask_node(client: &ApiClient) -> Result<Readiness, String> {
-    let response = client.look(GetReadiness::call()).await.map_err(|error| extract_reason(error.into()))?;
+    let response = client.look(GetReadiness::call()).await.map_err(|error| {
+        let causes = extract_reason(error.into());
+        causes.rsplit_once("error: ").map_or(causes.as_str(), |(_, last)| last).to_owned()
+    })?;
     let readiness = response.body().ok().filter(|readiness| !readiness.cluster.node_id.is_empty());
     readiness.ok_or_else(|| format!("another program responds to /readyz with {}", response.status))
 }
@@ -148,7 +161,8 @@ fn describe(diagnosis: &Diagnosis) -> String {
 fn shareable_setting(shown: &ShownSetting) -> Option<(&'static str, &str)> {
     let value = shown.value.as_deref().filter(|_| shown.source != Source::Default)?;
     let is_email_address = value.contains('@') && !value.contains("://");
-    let names_user = is_email_address || ["admin.subs", "smtp.username"].contains(&shown.setting.key);
+    let names_user =
+        is_email_address || ["subs", "user", "username"].iter().any(|end| shown.setting.key.ends_with(end));
     Some((shown.setting.key, if names_user { "***" } else { value }))
 }
 

@@ -52,6 +52,13 @@ pub(crate) fn tenant_databases(
     Ok(with_database.collect())
 }
 
+/// Why [`tenant_databases`] leaves all tenants out, if it does.
+pub(crate) fn unreadable_tenants(config: &Config) -> Option<std::io::Error> {
+    tenant_slugs(&config.control_plane.fs_root.join("tenants"))
+        .err()
+        .filter(|error| error.kind() != ErrorKind::NotFound)
+}
+
 /// When each tenant was created, as far as the files below `root` can be read.
 pub(crate) fn creation_times(root: &Path) -> BTreeMap<String, Timestamp> {
     let directory = root.join("tenants");

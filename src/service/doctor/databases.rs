@@ -1,11 +1,12 @@
 //! The findings about the servers of the user databases.
 
+use hellojohn_control::Timestamp;
 use hellojohn_store::pg::health::examination::{
-    BlockingSession, ExaminedHost, ExaminedPrimary, ExaminedServer,
+    BlockingSession, ExaminedHost, ExaminedPrimary, ExaminedServer, HostFailure,
 };
 
 use super::causes::{FindingList, show_seconds};
-use super::{Examination, ExaminedDatabase};
+use super::{Examination, ExaminedDatabase, ExaminedNode};
 
 /// A standby that lacks more WAL delays a failover.
 const FAR_BEHIND_BYTES: u64 = 1 << 30;
@@ -30,68 +31,118 @@ impl ExaminedDatabase {
         self.servers().find_map(|(address, server)| Some((address, server.primary.as_ref()?)))
     }
 
+    /// A node that can use the global database, although this machine finds no primary there.
+    pub(super) fn contradicted_by<'a>(&self, nodes: &'a [ExaminedNode]) -> Option<&'a str> {
+        let has_failure = self.hosts.iter().flatten().any(|host| host.server.is_err());
+        let works =
+            |node: &&ExaminedNode| matches!(&node.readiness, Some(Ok(node)) if node.checks.db == "ok");
+        nodes
+            .iter()
+            .find(works)
+            .map(|node| node.name.as_str())
+            .filter(|_| has_failure && self.primary().is_none())
+    }
+
+    pub(super) fn has_several_hosts(&self) -> bool {
+        self.hosts.as_ref().is_ok_and(|hosts| hosts.len() > 1)
+    }
+
     /// Whether no server commits.
     fn is_stopped(&self) -> bool {
         self.primary().is_none_or(|(_, primary)| primary.disk_wait.or(primary.standby_wait).is_some())
     }
 }
 
-/// Returns whether the global database commits nothing.
-pub(super) fn diagnose(examination: &Examination, list: &mut FindingList) -> bool {
-    if examination.databases.first().is_none_or(|first| first.tenant.is_some()) {
-        list.skip("the global database", "STORAGE_DSN is not set");
+impl Examination {
+    pub(super) fn global_database(&self) -> Option<&ExaminedDatabase> {
+        self.databases.first().filter(|first| first.tenant.is_none())
     }
-    let working_node = examination.responses().find(|(_, node)| node.checks.db == "ok").map(|(name, _)| name);
-    let mut is_global_stopped = false;
-    for database in &examination.databases {
-        let is_global = database.tenant.is_none();
-        let hosts = match &database.hosts {
-            Ok(hosts) => hosts,
-            Err(why) => {
-                list.skip(&database.name(), why);
-                continue;
-            }
-        };
-        let is_silent = |host: &ExaminedHost| host.server.as_ref().is_err_and(|failure| !failure.is_running);
-        if let Some(node) = working_node.filter(|_| is_global && hosts.iter().all(is_silent)) {
-            let detail = format!("none of its hosts responds to this machine, although {node} can use it");
-            list.warn("db_unreachable_from_here", &database.name(), detail);
-            continue;
-        }
-        is_global_stopped |= is_global && database.is_stopped();
-        diagnose_hosts(database, hosts, list);
-        if let Some((address, primary)) = database.primary() {
-            diagnose_primary(address, primary, list);
-            diagnose_standbys(examination, database, list);
-        }
+
+    /// How far this machine's clock is behind the servers of the global database. 0 if most of them agree with it.
+    fn own_clock_behind_ms(&self) -> i64 {
+        let servers = self.global_database().into_iter().flat_map(ExaminedDatabase::servers);
+        let mut offsets: Vec<i64> = servers.map(|(_, server)| server.clock_ahead_ms).collect();
+        offsets.sort_by_key(|offset| offset.unsigned_abs());
+        // The median, because one of the servers often runs on this machine.
+        let median = offsets.get(offsets.len().saturating_sub(1) / 2).copied();
+        median.filter(|offset| offset.unsigned_abs() > CLOCK_MS).unwrap_or(0)
     }
-    is_global_stopped
+
+    /// The time by which ages are judged, so that a wrong clock here causes no further findings.
+    pub(super) fn now(&self) -> Timestamp {
+        Timestamp::from_millis(self.at.millis() + self.own_clock_behind_ms())
+    }
 }
 
-fn diagnose_hosts(database: &ExaminedDatabase, hosts: &[ExaminedHost], list: &mut FindingList) {
+/// Returns whether the global database commits nothing.
+pub(super) fn diagnose(examination: &Examination, list: &mut FindingList) -> bool {
+    if examination.global_database().is_none() {
+        list.skip("the global database", "STORAGE_DSN is not set");
+    }
+    let global = examination.global_database();
+    let working_node = global.and_then(|global| global.contradicted_by(&examination.nodes));
+    let own_clock_behind = examination.own_clock_behind_ms();
+    if own_clock_behind != 0 {
+        let difference = show_seconds(own_clock_behind.unsigned_abs() / 1000);
+        list.warn(
+            "clock_off",
+            "this machine",
+            format!("its clock and that of PostgreSQL differ by {difference}"),
+        );
+    }
+    for database in &examination.databases {
+        match (&database.hosts, database.primary(), working_node) {
+            (Err(why), ..) => list.skip(&database.name(), why),
+            (Ok(_), None, Some(_)) if database.tenant.is_some() => {
+                list.skip(&database.name(), "this machine does not reach PostgreSQL");
+            }
+            (Ok(hosts), None, Some(node)) => diagnose_own_link(hosts, node, list),
+            (Ok(hosts), primary, _) => {
+                diagnose_hosts(database, hosts, own_clock_behind, list);
+                if let Some((address, primary)) = primary {
+                    diagnose_primary(address, primary, list);
+                    diagnose_standbys(examination, database, list);
+                }
+            }
+        }
+    }
+    working_node.is_none() && global.is_some_and(ExaminedDatabase::is_stopped)
+}
+
+fn diagnose_own_link(hosts: &[ExaminedHost], working_node: &str, list: &mut FindingList) {
+    for ExaminedHost { address, server } in hosts {
+        if let Err(HostFailure { is_running, detail }) = server {
+            let code = if *is_running { "db_host_refuses" } else { "db_unreachable_from_here" };
+            let detail = format!(
+                "this machine gets no connection, although {working_node} can use the database: {detail}"
+            );
+            list.warn(code, address, detail);
+        }
+    }
+}
+
+fn diagnose_hosts(
+    database: &ExaminedDatabase,
+    hosts: &[ExaminedHost],
+    own_clock_behind: i64,
+    list: &mut FindingList,
+) {
     // With a hung disk at the primary, a lost standby is not the cause.
     let is_cause =
         database.primary().is_none_or(|(_, primary)| primary.disk_wait.is_none()) && database.is_stopped();
     for ExaminedHost { address, server } in hosts {
         match server {
-            Err(failure) if failure.is_running => {
-                list.add(
-                    is_cause,
-                    "db_host_refuses",
-                    address,
-                    format!("PostgreSQL gives no connection: {}", failure.detail),
-                );
-            }
-            Err(failure) => {
-                list.add(is_cause, "db_host_down", address, format!("PostgreSQL is down: {}", failure.detail))
+            Err(HostFailure { is_running, detail }) => {
+                let code = if *is_running { "db_host_refuses" } else { "db_host_down" };
+                list.add(is_cause, code, address, format!("PostgreSQL gives no connection: {detail}"));
             }
             Ok(server) => {
-                if server.clock_ahead_ms.unsigned_abs() > CLOCK_MS {
-                    let difference = show_seconds(server.clock_ahead_ms.unsigned_abs() / 1000);
+                let difference = server.clock_ahead_ms.abs_diff(own_clock_behind);
+                if difference > CLOCK_MS {
                     list.warn(
                         "clock_off",
                         address,
-                        format!("its clock differs from this machine's by {difference}"),
+                        format!("its clock is off by {}", show_seconds(difference / 1000)),
                     );
                 }
                 if server.primary.is_some() && server.is_read_only {
@@ -130,11 +181,11 @@ fn diagnose_primary(address: &str, primary: &ExaminedPrimary, list: &mut Finding
     } else {
         // A stalled commit keeps its locks, so it would be named here too.
         for session in &primary.blocking_sessions {
-            list.add(true, "db_blocking_session", address, describe_session(session));
+            list.add(session.tables.is_some(), "db_blocking_session", address, describe_session(session));
         }
     }
     if let Some(failure) = &primary.failure {
-        list.skip(&format!("parts of {address}"), failure);
+        list.skip(&format!("the rest of {address}"), failure);
     }
 }
 
@@ -174,7 +225,8 @@ fn diagnose_standbys(examination: &Examination, database: &ExaminedDatabase, lis
             format!("the primary has {connected} of the {expected} standbys in POSTGRES_EXPECTED_STANDBYS");
         list.add(is_cause, "db_standby_missing", address, detail);
     }
-    if servers.lacks_synchronous_standby() {
+    // Behind a single name, a managed service lists only its read replicas, to which it does not fail over.
+    if servers.lacks_synchronous_standby() && (database.has_several_hosts() || expected > 0) {
         list.warn("db_not_synchronous", address, "commits wait for no standby, so a failover can lose them");
     }
     for standby in &servers.standbys {

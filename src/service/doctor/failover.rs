@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use super::causes::{FindingList, show_seconds};
-use super::{Examination, ExaminedUrl};
+use super::{Examination, ExaminedDatabase, ExaminedUrl};
 
 /// Patroni reads etcd in each loop, which is every ten seconds by default.
 const ETCD_UNSEEN_SECONDS: i64 = 30;
@@ -25,13 +25,24 @@ pub(super) struct PatroniStatus {
     pub(super) sync_standby: bool,
     #[serde(default, skip_serializing)]
     pub(super) tags: BTreeMap<String, Value>,
-    #[serde(default)]
-    pub(super) replication: Vec<PatroniReplication>,
 }
 
-#[derive(Debug, Clone, Serialize, Deserialize)]
-pub(super) struct PatroniReplication {
-    pub(super) sync_state: Option<String>,
+/// Patroni's `GET /config`.
+#[derive(Debug, Deserialize)]
+pub(super) struct PatroniConfig {
+    #[serde(default)]
+    synchronous_mode: Value,
+    #[serde(default)]
+    standby_cluster: Value,
+}
+
+impl PatroniConfig {
+    /// Whether Patroni promotes only a synchronous standby. A standby cluster ignores the mode.
+    pub(super) fn is_synchronous(&self) -> bool {
+        let mode = &self.synchronous_mode;
+        (*mode == true || matches!(mode.as_str(), Some("quorum" | "on" | "true")))
+            && self.standby_cluster.is_null()
+    }
 }
 
 /// etcd's `GET /health`.
@@ -45,10 +56,10 @@ pub(super) struct EtcdHealth {
 /// All of these become critical when a failover is due.
 pub(super) fn diagnose(examination: &Examination, is_due: bool, list: &mut FindingList) {
     let Examination { etcd, patroni, .. } = examination;
-    let has_standbys = examination.databases.first().is_some_and(|global| {
-        let has_several_hosts = global.hosts.as_ref().is_ok_and(|hosts| hosts.len() > 1);
-        global.tenant.is_none() && has_several_hosts
-    });
+    let has_standbys = examination.global_database().is_some_and(ExaminedDatabase::has_several_hosts);
+    if !examination.second_site.is_empty() {
+        list.skip("Patroni and etcd of the second site", "their alerts watch them");
+    }
     for (name, setting, is_unset) in [
         ("Patroni", "POSTGRES_PATRONI_URLS", patroni.is_empty()),
         ("etcd", "POSTGRES_ETCD_URLS", etcd.is_empty()),
@@ -69,16 +80,14 @@ pub(super) fn diagnose(examination: &Examination, is_due: bool, list: &mut Findi
         if status.pause {
             list.add(is_due, "patroni_paused", url, "Patroni is paused, so it replaces no primary");
         }
-        let unseen = status.dcs_last_seen.map_or(0, |seen| examination.at.secs() - seen);
+        let unseen =
+            status.dcs_last_seen.filter(|seen| *seen > 0).map_or(0, |seen| examination.now().secs() - seen);
         if has_quorum && unseen > ETCD_UNSEEN_SECONDS {
             let detail = format!("Patroni has not reached etcd for {}", show_seconds(unseen.unsigned_abs()));
             list.add(is_due, "patroni_without_etcd", url, detail);
         }
     }
     let members = || patroni.iter().filter_map(|member| member.response.as_ref().ok());
-    let is_synchronous = members()
-        .flat_map(|member| &member.replication)
-        .any(|standby| matches!(standby.sync_state.as_deref(), Some("sync" | "quorum")));
     let is_candidate = |member: &PatroniStatus| {
         let is_excluded = member.tags.get("nofailover") == Some(&Value::Bool(true))
             || member
@@ -89,7 +98,7 @@ pub(super) fn diagnose(examination: &Examination, is_due: bool, list: &mut Findi
         member.role == "replica"
             && member.state == "running"
             && !is_excluded
-            && (member.sync_standby || !is_synchronous)
+            && (member.sync_standby || !examination.is_patroni_synchronous)
     };
     if members().next().is_some() && !members().any(is_candidate) {
         list.add(is_due, "no_failover_candidate", "Patroni", "no standby could become the primary");
@@ -108,8 +117,10 @@ fn diagnose_etcd(members: &[ExaminedUrl<EtcdHealth>], is_due: bool, list: &mut F
     for member in members.iter().filter(|member| !is_healthy(member)) {
         let detail = match &member.response {
             Err(why) => format!("etcd does not respond: {why}{consequence}"),
-            Ok(etcd) if has_quorum => format!("etcd is not healthy: {}{consequence}", etcd.reason),
-            Ok(_) => continue,
+            // Without a quorum, that is only the symptom. An alarm, such as NOSPACE, is a cause.
+            Ok(etcd) if !has_quorum && !etcd.reason.contains("ALARM") => continue,
+            Ok(etcd) if etcd.reason.is_empty() => format!("etcd is not healthy{consequence}"),
+            Ok(etcd) => format!("etcd is not healthy: {}{consequence}", etcd.reason),
         };
         list.add(is_due && !has_quorum, "etcd_member_down", &member.url, detail);
     }

@@ -33,10 +33,10 @@ use hellojohn_store::pg::health::examination::{ExaminedHost, examine_hosts};
 use serde::Serialize;
 use serde::de::{DeserializeOwned, IgnoredAny};
 use tokio::sync::Mutex;
-use tokio::time::{Instant, timeout_at};
+use tokio::time::{Instant, sleep_until, timeout_at};
 
 use self::causes::FindingList;
-use self::failover::{EtcdHealth, PatroniStatus};
+use self::failover::{EtcdHealth, PatroniConfig, PatroniStatus};
 pub use self::nodes::PEER_CLOCK_MS;
 use crate::delivery::MailSettings;
 use crate::user_store::UserStores;
@@ -46,6 +46,8 @@ pub const RESPONSE_LIMIT: Duration = Duration::from_secs(4);
 /// Limit for the databases of all tenants.
 const TENANTS_LIMIT: Duration = Duration::from_secs(9);
 const TENANTS_AT_ONCE: usize = 32;
+/// How long a node needs to notice that the primary refuses connections.
+const NODES_NOTICE: Duration = Duration::from_secs(2);
 /// How long the result of a login at the mail server is used again. Mail providers limit the rate of logins.
 const MAIL_LOGIN_FRESH: Duration = Duration::from_secs(120);
 
@@ -62,6 +64,7 @@ pub struct Examination {
     expected_standbys: usize,
     second_site: Vec<String>,
     patroni: Vec<ExaminedUrl<PatroniStatus>>,
+    is_patroni_synchronous: bool,
     etcd: Vec<ExaminedUrl<EtcdHealth>>,
     /// `None` without https.
     public_url: Option<ExaminedUrl<()>>,
@@ -115,9 +118,9 @@ impl Doctor {
     }
 
     /// Asks all parts at the same time, within ten seconds.
-    pub async fn examine(
+    pub async fn examine<F: Future<Output = Vec<ExaminedNode>>>(
         &self,
-        nodes: impl Future<Output = Vec<ExaminedNode>>,
+        ask_nodes: impl Fn() -> F,
         tenants: Vec<TenantDsn>,
     ) -> Examination {
         let (at, storage) = (self.clock.now(), &self.config.storage);
@@ -126,16 +129,16 @@ impl Doctor {
         let public_url = Some(&self.config.server.public_url).filter(|url| url.is_https());
         let all = async {
             tokio::join!(
-                nodes,
-                OptionFuture::from(dsn.map(|dsn| self.examine_database(None, dsn))),
+                self.examine_nodes_and_database(ask_nodes, dsn),
                 self.examine_tenants(tenants),
                 join_all(storage.patroni_urls.iter().map(|url| examine_url(url, "/patroni", ca.as_deref()))),
+                join_all(storage.patroni_urls.iter().map(|url| examine_url(url, "/config", ca.as_deref()))),
                 join_all(storage.etcd_urls.iter().map(|url| examine_url(url, "/health", ca.as_deref()))),
                 OptionFuture::from(public_url.map(examine_public_url)),
                 self.examine_mail_server(),
             )
         };
-        let (nodes, global, tenants, patroni, etcd, public_url, mail_server) = Box::pin(all).await;
+        let ((nodes, global), tenants, patroni, configs, etcd, public_url, mail_server) = Box::pin(all).await;
         Examination {
             at,
             nodes,
@@ -143,10 +146,30 @@ impl Doctor {
             expected_standbys: usize::try_from(storage.expected_standbys).unwrap_or(usize::MAX),
             second_site: self.config.cluster.second_site.clone(),
             patroni,
+            is_patroni_synchronous: configs
+                .iter()
+                .flat_map(|config| &config.response)
+                .any(PatroniConfig::is_synchronous),
             etcd,
             public_url,
             mail_server,
         }
+    }
+
+    async fn examine_nodes_and_database<F: Future<Output = Vec<ExaminedNode>>>(
+        &self,
+        ask_nodes: impl Fn() -> F,
+        dsn: Option<Result<Dsn, String>>,
+    ) -> (Vec<ExaminedNode>, Option<ExaminedDatabase>) {
+        let noticed = Instant::now() + NODES_NOTICE;
+        let global = OptionFuture::from(dsn.map(|dsn| self.examine_database(None, dsn)));
+        let (mut nodes, global) = tokio::join!(ask_nodes(), global);
+        // The primary may have failed just now.
+        if global.as_ref().is_some_and(|global| global.contradicted_by(&nodes).is_some()) {
+            sleep_until(noticed).await;
+            nodes = ask_nodes().await;
+        }
+        (nodes, global)
     }
 
     async fn examine_database(&self, tenant: Option<Slug>, dsn: Result<Dsn, String>) -> ExaminedDatabase {
@@ -189,10 +212,20 @@ impl Doctor {
 }
 
 async fn examine_url<T: DeserializeOwned>(url: &BaseUrl, path: &str, ca: Option<&str>) -> ExaminedUrl<T> {
-    let page = read_status_page(&format!("{url}{path}"), ca, RESPONSE_LIMIT).await;
+    let page_url = format!("{url}{path}");
+    let page = read_status_page(&page_url, ca, RESPONSE_LIMIT).await;
+    let certificate_ends = match &page {
+        Ok(page) => page.certificate_ends,
+        // The refused certificate may have expired.
+        Err(why) if ca.is_some() && why.contains("certificate") => {
+            let unchecked = read_status_page::<IgnoredAny>(&page_url, None, RESPONSE_LIMIT).await;
+            unchecked.ok().and_then(|page| page.certificate_ends)
+        }
+        Err(_) => None,
+    };
     ExaminedUrl {
         url: url.to_string(),
-        certificate_ends: page.as_ref().ok().and_then(|page| page.certificate_ends),
+        certificate_ends,
         response: page
             .and_then(|page| page.body.ok_or_else(|| format!("another program responds at {path}"))),
     }

@@ -61,7 +61,7 @@ fn healthy() -> Examination {
             primary: (number == 1).then(|| primary.clone()),
         }),
     };
-    let leader = json!({"state": "running", "role": "primary", "replication": [{"sync_state": "quorum"}]});
+    let leader = json!({"state": "running", "role": "primary"});
     let standby =
         json!({"state": "running", "role": "replica", "quorum_standby": true, "dcs_last_seen": NOW});
     Examination {
@@ -70,6 +70,7 @@ fn healthy() -> Examination {
         databases: vec![ExaminedDatabase { tenant: None, hosts: Ok((1..=3).map(host).collect()) }],
         expected_standbys: 2,
         patroni: vec![url(1, leader), url(2, standby.clone()), url(3, standby)],
+        is_patroni_synchronous: true,
         etcd: (1..=3).map(|number| url(number, json!({"health": "true"}))).collect(),
         mail_server: Some(("mail:587".into(), Ok(()))),
         ..Examination::default()
@@ -167,15 +168,22 @@ fn what_prevents_a_failover_is_a_warning_until_one_is_due() {
     assert_eq!(no_candidate, "no_failover_candidate");
     let due = codes(|seen| {
         seen.lose_host(0);
+        seen.stop_logins();
         seen.etcd[1].response = Err("silent".into());
         seen.etcd[2] = url(3, json!({"health": "false", "reason": "RAFT NO LEADER"}));
     });
-    assert_eq!(due, "db_host_down! etcd_member_down! etcd_no_quorum! patroni_down! db_no_primary!");
+    assert_eq!(
+        due,
+        "db_host_down! etcd_member_down! etcd_no_quorum! patroni_down! db_no_primary! db_unavailable!"
+    );
 }
 
 #[test]
 fn a_database_that_only_this_machine_misses_is_not_called_down() {
     assert_eq!(codes(|seen| (0..3).for_each(|place| seen.lose_postgres(place))), "db_unreachable_from_here");
+    assert_eq!(codes(|seen| seen.lose_postgres(0)), "db_unreachable_from_here");
+    let full = HostFailure { is_running: true, detail: "it allows no more connections".into() };
+    assert_eq!(codes(|seen| *seen.host(0) = Err(full)), "db_host_refuses");
 }
 
 #[test]
@@ -211,6 +219,27 @@ fn nodes_with_different_issuers_are_each_named() {
     };
     assert_eq!(with_issuers(["https://a", "https://a"]), "");
     assert_eq!(with_issuers(["https://a", "https://b"]), "issuers_differ! issuers_differ!");
+}
+
+#[test]
+fn a_wrong_clock_of_this_machine_is_the_only_finding() {
+    let mut seen = healthy();
+    seen.at = in_seconds(100 * DAY);
+    (0..3).for_each(|place| seen.server(place).clock_ahead_ms = -100 * DAY * 1000);
+    let findings: Vec<_> =
+        seen.diagnose().findings.into_iter().map(|found| found.code + " " + &found.subject).collect();
+    assert_eq!(findings, ["clock_off this machine"]);
+}
+
+#[test]
+fn patronis_mode_is_read_in_each_spelling() {
+    let is_synchronous = |config| serde_json::from_value::<PatroniConfig>(config).unwrap().is_synchronous();
+    assert!(
+        is_synchronous(json!({"synchronous_mode": true}))
+            && is_synchronous(json!({"synchronous_mode": "quorum"}))
+    );
+    assert!(!is_synchronous(json!({"ttl": 20})) && !is_synchronous(json!({"synchronous_mode": "off"})));
+    assert!(!is_synchronous(json!({"synchronous_mode": true, "standby_cluster": {"host": "a1"}})));
 }
 
 #[test]

@@ -16,7 +16,7 @@ const CERTIFICATE_LIFE: Duration = Duration::from_hours(14 * 24);
 const EMAIL_WAIT: Duration = Duration::from_mins(10);
 
 pub(super) fn diagnose(examination: &Examination, list: &mut FindingList) {
-    let now = examination.at;
+    let now = examination.now();
     for database in &examination.databases {
         let Some((address, primary)) = database.primary() else { continue };
         if let Some(archive) = &primary.archive {
@@ -30,11 +30,7 @@ pub(super) fn diagnose(examination: &Examination, list: &mut FindingList) {
             list.warn("mail_waits", &database.name(), format!("an email has waited for {age}"));
         }
     }
-    if examination
-        .databases
-        .first()
-        .is_some_and(|global| global.tenant.is_none() && global.primary().is_none())
-    {
+    if examination.global_database().is_some_and(|global| global.primary().is_none()) {
         list.skip("standbys, locks, the WAL archive and backups", "only the primary knows them");
     }
     match &examination.mail_server {
@@ -62,6 +58,9 @@ fn diagnose_archive(address: &str, archive: &WalArchive, now: Timestamp, list: &
         );
         list.warn("archive_gap", address, detail);
     }
+    if archive.base_backup_at.is_none() {
+        list.skip("base backups", "none is recorded; only the shipped hellojohn-base-backup records them");
+    }
     if let Some(age) = age_over(BASE_BACKUP_AGE, archive.base_backup_at, now) {
         list.warn("base_backup_old", address, format!("the last base backup is {age} old"));
     }
@@ -80,7 +79,7 @@ fn diagnose_backups(records: &UpkeepRecords, now: Timestamp, list: &mut FindingL
 }
 
 fn diagnose_certificates(examination: &Examination, list: &mut FindingList) {
-    let Examination { at, public_url, patroni, .. } = examination;
+    let (Examination { public_url, patroni, .. }, now) = (examination, examination.now());
     if let Some(public) = public_url.as_ref().filter(|public| public.certificate_ends.is_none())
         && let Err(why) = &public.response
     {
@@ -91,11 +90,11 @@ fn diagnose_certificates(examination: &Examination, list: &mut FindingList) {
     let of_public = public_url.iter().map(|public| (public.url.as_str(), "public ", public.certificate_ends));
     for (subject, kind, ends) in of_peers.chain(of_patroni).chain(of_public) {
         match ends {
-            Some(ends) if ends <= *at => {
+            Some(ends) if ends <= now => {
                 let detail = format!("its {kind}certificate expired at {ends}");
                 list.add(kind == "public ", "certificate_expired", subject, detail);
             }
-            Some(ends) if ends.since(*at) < CERTIFICATE_LIFE => {
+            Some(ends) if ends.since(now) < CERTIFICATE_LIFE => {
                 list.warn("certificate_ends", subject, format!("its {kind}certificate expires at {ends}"));
             }
             _ => {}

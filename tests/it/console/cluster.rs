@@ -73,7 +73,9 @@ async fn the_cluster_page_shows_a_second_site_that_is_not_connected() {
 
 #[tokio::test]
 async fn the_cluster_page_asks_for_the_checks_of_doctor_and_shows_them() {
-    let world = World::with_console().await;
+    let (mut world, mut choice) = (World::with_console().await, with_console());
+    choice.env.push(("STORAGE_DSN", world.db.dsn()));
+    world.use_pools(world.db.pools(), &choice);
     let (mut root, _) = world.in_console("local", ROOT).await;
     let made_at = "2020-03-04T03:00:00Z".parse().unwrap();
     let record = BackupRecord { made_at, place: "old".to_owned(), key_ids: Vec::new(), is_complete: true };

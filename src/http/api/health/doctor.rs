@@ -58,7 +58,7 @@ impl HealthState {
         if let Some(diagnosis) = node.last_within(asked.elapsed()) {
             return diagnosis;
         }
-        let examination = node.doctor.examine(self.examine_nodes(), Doctor::tenant_dsns(&node.stores));
+        let examination = node.doctor.examine(|| self.examine_nodes(), Doctor::tenant_dsns(&node.stores));
         let diagnosis = Box::pin(examination).await.diagnose();
         *node.last.lock().unwrap_or_else(PoisonError::into_inner) = Some((Instant::now(), diagnosis.clone()));
         diagnosis

@@ -12,7 +12,7 @@ use serde::Serialize;
 use sqlx::postgres::PgConnection;
 use sqlx::{Connection as _, Executor as _, Row as _};
 use time::OffsetDateTime;
-use tokio::time::{Instant, timeout};
+use tokio::time::{Instant, sleep, timeout};
 
 use crate::connect::connect_to_host;
 use crate::dsn::Dsn;
@@ -28,9 +28,12 @@ use crate::statement_guard::within;
 const CONNECT: Duration = Duration::from_secs(5);
 /// Limit for all further statements together.
 const STATEMENTS: Duration = Duration::from_secs(3);
+/// A lock counts if it is still there after this time.
+const LOCK_LASTS: Duration = Duration::from_millis(500);
 
 const SERVER: &str = "SELECT current_setting('server_version'), pg_postmaster_start_time(), clock_timestamp(), \
-    pg_is_in_recovery(), EXISTS (SELECT FROM pg_stat_wal_receiver), current_setting('transaction_read_only')::boolean";
+    pg_is_in_recovery(), CASE WHEN pg_is_in_recovery() THEN EXISTS (SELECT FROM pg_stat_wal_receiver) ELSE false END, \
+    current_setting('transaction_read_only')::boolean";
 
 // Only commits count, because any long statement writes WAL at times. Every running node commits probes.
 const STALLED_COMMITS: &str = "SELECT \
@@ -45,7 +48,8 @@ const BLOCKING_SESSIONS: &str = "SELECT pid, usename::text, application_name, st
     FROM pg_stat_activity a LEFT JOIN (SELECT pid, array_agg(DISTINCT relname::text) AS tables \
         FROM pg_locks JOIN pg_class c ON c.oid = relation \
         WHERE granted AND mode IN ('ShareLock', 'ShareRowExclusiveLock', 'ExclusiveLock', 'AccessExclusiveLock') \
-            AND relkind IN ('r', 'p') AND pg_table_is_visible(c.oid) GROUP BY pid) locked USING (pid) \
+            AND relkind IN ('r', 'p') AND pg_table_is_visible(c.oid) \
+            AND relowner = (SELECT relowner FROM pg_class WHERE oid = to_regclass('_sqlx_migrations')) GROUP BY pid) locked USING (pid) \
     WHERE datname = current_database() AND usesysid IS NOT NULL AND coalesce(xact_start < now() - interval '1 s', true) \
         AND CASE WHEN tables IS NOT NULL OR pid IN (SELECT unnest(pg_blocking_pids(pid)) FROM pg_stat_activity \
             WHERE wait_event IN ('relation', 'transactionid', 'tuple') AND query_start < now() - interval '1 s') \
@@ -145,7 +149,7 @@ async fn examine_host(dsn: &Dsn, place: usize, clock: &dyn Clock) -> Result<Exam
     let began = Instant::now();
     if let Some(primary) = &mut server.primary {
         let read = within(STATEMENTS, Box::pin(read_primary(dsn, &mut connection, primary))).await;
-        primary.failure = read.err().map(|error| error.with_detail());
+        primary.failure = read.err().map(|error| error.with_detail()).or(primary.failure.take());
     }
     drop(timeout(STATEMENTS.saturating_sub(began.elapsed()), connection.close()).await);
     Ok(server)
@@ -174,7 +178,14 @@ async fn read_primary(
     (primary.disk_wait, primary.standby_wait) = (stalled.try_get(0)?, stalled.try_get(1)?);
     primary.servers = Some(read_servers(dsn, connection).await?);
     primary.archive = read_wal_archive(connection).await?;
-    for row in connection.fetch_all(BLOCKING_SESSIONS).await? {
+    let mut blocking = connection.fetch_all(BLOCKING_SESSIONS).await?;
+    if !blocking.is_empty() {
+        let earlier: Vec<i32> = blocking.iter().map(|row| row.try_get(0)).collect::<sqlx::Result<_>>()?;
+        sleep(LOCK_LASTS).await;
+        blocking = connection.fetch_all(BLOCKING_SESSIONS).await?;
+        blocking.retain(|row| row.try_get(0).is_ok_and(|pid| earlier.contains(&pid)));
+    }
+    for row in blocking {
         primary.blocking_sessions.push(BlockingSession {
             pid: row.try_get(0)?,
             role: row.try_get(1)?,
@@ -183,6 +194,11 @@ async fn read_primary(
             transaction_seconds: row.try_get(4)?,
             tables: row.try_get(5)?,
         });
+    }
+    // The next statements could wait for that lock, and behind a pooler without a limit.
+    if primary.blocking_sessions.iter().any(|session| session.tables.is_some()) {
+        primary.failure = Some("a table is locked".to_owned());
+        return Ok(());
     }
     primary.records = Some(UpkeepRecords {
         created_at: read_time(connection, CREATED_AT, 0).await?,
