@@ -8,6 +8,7 @@
 //!   [`HashPoolError::Busy`], which callers turn into 503 with `Retry-After`. Tenants with few waiting jobs have as many places again, and tenants take turns.
 //!   Half of these further places are also open to callers with an [`EarlierWait`].
 //! - A tenant's jobs run in the order in which they came, except that a caller gets credit for an [`EarlierWait`].
+//! - A job that has waited for six seconds all the same is answered [`HashPoolError::Busy`] then.
 //! - If a caller goes away, its waiting job is dropped. A running hash is finished.
 //!
 //! Metrics: `hellojohn_hash_queue_waiting`, `hellojohn_hash_inflight`, `hellojohn_hash_refused_total`. Must never hash on a caller's thread.
@@ -129,7 +130,8 @@ impl HashJob {
 
 #[derive(Default)]
 struct HashQueue {
-    queue: FairQueue<HashJob>,
+    /// Each job with the time at which it is given up. One with an [`EarlierWait`] has none.
+    queue: FairQueue<(HashJob, Option<Instant>)>,
     /// The number of [`AdmittedLogin`]s of each tenant that has any.
     admitted: HashMap<String, usize>,
     inflight: usize,
@@ -182,7 +184,7 @@ impl HashPoolParts {
         let places = self.limits.queue.saturating_add(idle);
         let room = state.retries.jobs_within(LONGEST_WAIT).max(1).saturating_add(idle).min(places);
         if state.queue.len() >= room {
-            state.queue.retain(|job| !job.is_abandoned());
+            state.queue.retain(|(job, _)| !job.is_abandoned());
         }
         // Newer callers must not fill the queue against one that has already spent most of its time.
         let is_reserved =
@@ -194,7 +196,9 @@ impl HashPoolParts {
         let waited_since = (self.earlier_wait)();
         let mut state = self.state();
         self.check_room(&mut state, tenant)?;
-        state.queue.push(tenant, waited_since.unwrap_or_else(Instant::now), job);
+        let now = Instant::now();
+        let deadline = waited_since.is_none().then(|| now + 2 * LONGEST_WAIT);
+        state.queue.push(tenant, waited_since.unwrap_or(now), (job, deadline));
         state.publish();
         drop(state);
         self.work.notify_one();
@@ -208,8 +212,11 @@ impl HashPoolParts {
             if state.closing {
                 return None;
             }
-            while let Some(job) = state.queue.pop() {
-                if !job.is_abandoned() {
+            while let Some((job, deadline)) = state.queue.pop() {
+                // The pace can mislead, as when a burst meets costlier hashes than before.
+                if deadline.is_some_and(|deadline| deadline < Instant::now()) {
+                    job.refuse(state.refuse());
+                } else if !job.is_abandoned() {
                     state.inflight += 1;
                     state.publish();
                     return Some(job);
@@ -280,7 +287,7 @@ impl HashPoolParts {
         state.publish();
         drop(state);
         self.work.notify_all();
-        while let Some(job) = waiting.pop() {
+        while let Some((job, _)) = waiting.pop() {
             job.refuse(HashPoolError::ShuttingDown);
         }
     }

@@ -129,6 +129,16 @@ async fn a_login_that_would_wait_too_long_is_refused_although_the_queue_has_plac
     }
 }
 
+#[tokio::test]
+async fn a_job_whose_time_is_up_is_refused_and_not_hashed() {
+    let (pool, _) = start(1, 4);
+    let (reply, late) = oneshot::channel();
+    let job = HashJob::Hash { password: password("secret"), reply };
+    pool.shared.state().queue.push("acme", Instant::now(), (job, Some(Instant::now())));
+    pool.hash("acme", password("secret")).await.unwrap();
+    assert_eq!((late.await.unwrap(), pool.begun()), (Err(HashPoolError::Busy), 1));
+}
+
 #[test]
 fn logins_that_arrive_together_are_limited_for_each_tenant() {
     let (pool, _) = start(1, 2);
