@@ -14,6 +14,7 @@ use crate::harness::process::run;
 pub(crate) const ALERTS: &str = include_str!("../../deployments/prometheus/alerts.yaml");
 pub(crate) const DASHBOARD: &str = include_str!("../../deployments/grafana/hellojohn.json");
 const MANUAL: &str = include_str!("../../docs/operate/alerts.md");
+const INSTALLED_MANUAL: &str = "file:///usr/share/doc/hellojohn/docs/operate/alerts.md";
 
 /// The series of one histogram.
 const PARTS: [&str; 3] = ["_bucket", "_sum", "_count"];
@@ -36,7 +37,7 @@ fn a_figure_that_nobody_exports_is_noticed() {
 }
 
 #[test]
-fn every_alert_is_explained_and_every_figure_of_the_manual_is_exported() {
+fn every_alert_links_to_its_remedy_and_every_figure_of_the_manual_is_exported() {
     let rules: Value = serde_yaml::from_str(ALERTS).unwrap();
     let groups = rules["groups"].as_sequence().unwrap();
     let alerts = groups.iter().flat_map(|group| group["rules"].as_sequence().unwrap());
@@ -46,7 +47,12 @@ fn every_alert_is_explained_and_every_figure_of_the_manual_is_exported() {
         assert!(seen.insert(name), "{name} is there twice");
         assert!(rule["expr"].is_string() && rule["annotations"]["summary"].is_string(), "{name}");
         assert!(matches!(rule["labels"]["severity"].as_str(), Some("warning" | "critical")), "{name}");
-        assert!(MANUAL.contains(&format!("`{name}`")), "docs/operate/alerts.md does not tell of {name}");
+        let (_, section) = MANUAL.split_once(&format!("\n### `{name}`\n\n")).expect(name);
+        let paragraphs: Vec<_> = section.split("\n\n").take_while(|text| !text.starts_with('#')).collect();
+        assert!(paragraphs.len() >= 2, "docs/operate/alerts.md lacks the meaning or the remedy of {name}");
+        assert_eq!(section.starts_with("**Critical.**"), rule["labels"]["severity"] == "critical", "{name}");
+        let link = format!("{INSTALLED_MANUAL}#{}", name.to_lowercase());
+        assert_eq!(rule["annotations"]["runbook_url"].as_str(), Some(link.as_str()));
     }
     assert!(seen.len() > 10, "{seen:?}");
     let exported = exported();

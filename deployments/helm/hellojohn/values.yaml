@@ -158,6 +158,8 @@ monitoring:
   labels: {}
   # Names of alerts to leave out.
   disabledAlerts: []
+  # The URL of your copy of the manual's page "Monitoring and alerts". Each alert links to its section there.
+  runbookUrl: ""
 
 # Only the nodes reach the Raft port. Each list has peers of a NetworkPolicy, such as {namespaceSelector: …}.
 networkPolicy:

@@ -28,10 +28,14 @@ spec:
     - name: hellojohn
       rules:
         {{- range (.Files.Get "files/alerts.yaml" | fromYaml).groups }}
-        {{- range .rules }}
+        {{- /* The chart runs no Patroni, and scrapes none. */}}
+        {{- range ternary list .rules (eq .name "hellojohn-patroni") }}
         {{- if not (has .alert ($.Values.monitoring.disabledAlerts | default list)) }}
         {{- /* Each metric gets the release's job. Otherwise another release's leader or backup would silence an alert. */}}
         {{- $expr := regexReplaceAll `hellojohn_\w+` .expr `${0}{job="hellojohn"}` | replace "}{" ", " | replace `"hellojohn"` (quote $job) }}
+        {{- if $.Values.monitoring.runbookUrl }}
+        {{- $_ := set .annotations "runbook_url" (print $.Values.monitoring.runbookUrl (regexFind "#.*" .annotations.runbook_url)) }}
+        {{- end }}
         - {{ merge (dict "expr" $expr "labels" (dict "job" $job "namespace" $.Release.Namespace)) . | toYaml | indent 10 | trim }}
         {{- end }}
         {{- end }}

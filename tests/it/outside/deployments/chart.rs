@@ -333,7 +333,9 @@ async fn the_console_has_an_ingress_and_the_policy_opens_only_what_is_listed() {
 #[tokio::test]
 async fn the_alerts_read_only_the_job_of_their_release() {
     let (Some(helm), Some(place)) = (Helm::find().await, find_prometheus().await) else { return };
-    let values = json!({"monitoring": {"enabled": true, "disabledAlerts": ["HellojohnNoBackup"]}});
+    let page = "https://manual.example.net/operate/alerts.html";
+    let values =
+        json!({"monitoring": {"enabled": true, "disabledAlerts": ["HellojohnNoBackup"], "runbookUrl": page}});
     let objects = helm.render(&values).unwrap();
     let monitor = &objects["ServiceMonitor/hellojohn"]["spec"];
     for (label, value) in monitor["selector"]["matchLabels"].as_object().unwrap() {
@@ -346,6 +348,9 @@ async fn the_alerts_read_only_the_job_of_their_release() {
         let of_process = usize::from(expr.starts_with("up{") || expr.contains("process_"));
         assert_eq!(expr.matches(&scope).count(), expr.matches("hellojohn_").count() + of_process, "{expr}");
         assert_ne!(rule["alert"], "HellojohnNoBackup");
+        assert!(!expr.contains("patroni") && !expr.contains("etcd"), "{expr}");
+        let link = format!("{page}#{}", text(&rule["alert"]).to_lowercase());
+        assert_eq!(text(&rule["annotations"]["runbook_url"]), link);
     }
     let file = tempfile::NamedTempFile::new().unwrap();
     std::fs::write(&file, spec.to_string()).unwrap();
