@@ -2,7 +2,7 @@
 #
 # With the values `quiet` in `series` the alert must never fire. With the values `firing` it must fire after the time
 # `after`, which is an hour by default. The series in `beside` are the same in both. Values are a minute apart.
-# With the series in `learner` too, the values `firing` must not fire the alert. `also` is a second case.
+# With the series in `learner` too, the values `firing` must not fire the alert. `also` is a further case.
 HellojohnDown:
   series: up{job="hellojohn"}
   # A reboot.
@@ -140,40 +140,20 @@ HellojohnArchiveFails:
   quiet: '0x9 60+60x6 0x43'
   firing: '0x9 60+60x50'
   beside:
-    hellojohn_db_archive_failing_seconds{instance="b"}: &unknown 'NaN+0x60'
+    hellojohn_db_archive_failing_seconds{instance="b"}: 'NaN+0x60'
 HellojohnArchiveGap:
   series: hellojohn_db_archive_gap
-  quiet: '0x60'
+  quiet: '0x9 1x10 0x39'
   firing: '1x60'
-  beside:
-    # The end is a failover.
-    hellojohn_db_archive_failing_seconds: '0x58 NaN NaN'
-  also:
-    series: hellojohn_db_archive_failing_seconds
-    quiet: *unknown
-    firing: '0x60'
-    beside:
-      hellojohn_db_archive_gap: '1x60'
 HellojohnBaseBackupOld:
   series: hellojohn_db_base_backup_timestamp_seconds
   after: 31h
   quiet: '1x1700 86400x160'
   firing: '1x1860'
-  beside:
-    hellojohn_db_archive_failing_seconds: '0x1860'
   also:
     series: hellojohn_db_base_backup_timestamp_seconds
-    # A managed database archives, and has no mark.
-    quiet: *unknown
+    quiet: 'NaN+0x60'
     firing: '-200000x60'
-    beside:
-      hellojohn_db_archive_failing_seconds: '0x60'
-    also:
-      series: hellojohn_db_archive_failing_seconds
-      quiet: *unknown
-      firing: '0x60'
-      beside:
-        hellojohn_db_base_backup_timestamp_seconds: '-200000x60'
 HellojohnMasterKeyChangeUnfinished:
   series: hellojohn_secondary_master_keys
   quiet: '2x9000 0x1140'

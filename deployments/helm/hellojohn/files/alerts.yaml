@@ -182,18 +182,16 @@ groups:
           summary: "PostgreSQL has archived no WAL for {{ $value | humanizeDuration }}"
           runbook_url: file:///usr/share/doc/hellojohn/docs/operate/alerts.md#hellojohnarchivefails
       - alert: HellojohnArchiveGap
-        # The marks of a gap and of a base backup stay in PostgreSQL when archiving is switched off. The second part
-        # ends this alert and the next then, and its window bridges a failover.
-        expr: max(hellojohn_db_archive_gap) == 1 and max(max_over_time(hellojohn_db_archive_failing_seconds[5m])) >= 0
+        # A failover can leave a small gap, which hellojohn-archive-gap.timer closes within minutes.
+        expr: max(hellojohn_db_archive_gap) == 1
+        for: 15m
         labels: { severity: warning }
         annotations:
-          summary: "WAL was dropped: recovery to a point in time has a gap until the next base backup"
+          summary: "WAL is missing in the archive: recovery to a point in time has a gap until the next base backup"
           runbook_url: file:///usr/share/doc/hellojohn/docs/operate/alerts.md#hellojohnarchivegap
       - alert: HellojohnBaseBackupOld
-        # For a daily base backup that takes up to six hours.
-        expr: >-
-          time() - max(hellojohn_db_base_backup_timestamp_seconds) > 30 * 3600
-          and max(max_over_time(hellojohn_db_archive_failing_seconds[5m])) >= 0
+        # For a daily base backup that takes up to six hours. NaN where none is recorded, as at a managed database.
+        expr: time() - max(hellojohn_db_base_backup_timestamp_seconds) > 30 * 3600
         for: 5m
         labels: { severity: warning }
         annotations:
