@@ -15,6 +15,12 @@ x-environment: &environment
   # A client whose response was lost in a failover keeps its session. The cost: docs/connect/clients.md#lost-responses.
   JWT_REFRESH_OVERLAP: ${JWT_REFRESH_OVERLAP:-2m}
   POSTGRES_EXPECTED_STANDBYS: "2"
+  POSTGRES_PATRONI_URLS: "https://${HELLOJOHN_NETWORK:-172.29.80}.31:8008,\
+    https://${HELLOJOHN_NETWORK:-172.29.80}.32:8008,\
+    https://${HELLOJOHN_NETWORK:-172.29.80}.33:8008"
+  POSTGRES_ETCD_URLS: "http://${HELLOJOHN_NETWORK:-172.29.80}.41:2381,\
+    http://${HELLOJOHN_NETWORK:-172.29.80}.42:2381,\
+    http://${HELLOJOHN_NETWORK:-172.29.80}.43:2381"
 
 x-database-ca: &database-ca ./database/ca.pem:/database-ca.pem:ro,z
 
@@ -73,22 +79,26 @@ services:
   redis:
     extends: { file: compose.yaml, service: redis }
 
+  # The port of the metrics is set here too, because ./setup keeps an older database/ as it is.
   etcd1:
     <<: *etcd
     build: ../patroni
     env_file: database/db1/etcd/etcd.env
+    environment: { ETCD_LISTEN_METRICS_URLS: "http://${HELLOJOHN_NETWORK:-172.29.80}.41:2381" }
     volumes: ["etcd1:/var/lib/etcd", "./database/db1/etcd:/etc/etcd:ro,z"]
     networks: { default: { ipv4_address: "${HELLOJOHN_NETWORK:-172.29.80}.41" } }
 
   etcd2:
     <<: *etcd
     env_file: database/db2/etcd/etcd.env
+    environment: { ETCD_LISTEN_METRICS_URLS: "http://${HELLOJOHN_NETWORK:-172.29.80}.42:2381" }
     volumes: ["etcd2:/var/lib/etcd", "./database/db2/etcd:/etc/etcd:ro,z"]
     networks: { default: { ipv4_address: "${HELLOJOHN_NETWORK:-172.29.80}.42" } }
 
   etcd3:
     <<: *etcd
     env_file: database/db3/etcd/etcd.env
+    environment: { ETCD_LISTEN_METRICS_URLS: "http://${HELLOJOHN_NETWORK:-172.29.80}.43:2381" }
     volumes: ["etcd3:/var/lib/etcd", "./database/db3/etcd:/etc/etcd:ro,z"]
     networks: { default: { ipv4_address: "${HELLOJOHN_NETWORK:-172.29.80}.43" } }
 

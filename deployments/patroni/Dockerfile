@@ -11,8 +11,9 @@ RUN python3 -m venv /opt/patroni \
   && /opt/patroni/bin/pip install --no-cache-dir -r /opt/patroni/requirements.txt \
   && ln -s /usr/lib/postgresql/*/bin /opt/patroni/postgresql \
   && install -d -m 700 -o postgres -g postgres /etc/patroni /var/lib/patroni /run/postgresql
+COPY watch-disk /opt/patroni/
 
 ENV PATH=/opt/patroni/bin:/opt/patroni/postgresql:/usr/bin:/bin PATRONICTL_CONFIG_FILE=/etc/patroni LANG=C.UTF-8
 USER postgres
 # PostgreSQL must own its private key, and mounted files belong to a user of the host.
-CMD ["sh", "-c", "install -m 600 /settings/* /etc/patroni/ && exec patroni /etc/patroni"]
+CMD ["sh", "-c", "install -m 600 /settings/* /etc/patroni/ && exec python -I /opt/patroni/watch-disk /etc/patroni"]

@@ -91,6 +91,7 @@ cluster_configure() {
 		LOG_LEVEL='${LOG_LEVEL:-info}'
 		END
         if [[ $1 == ha ]]; then printf '%s\n' TRUSTED_PROXIES=127.0.0.1/32 JWT_REFRESH_OVERLAP=2m POSTGRES_EXPECTED_STANDBYS=2; fi
+        if [[ $1 == ha ]]; then patroni_node_settings; fi
         if [[ -n $dsn ]]; then
           echo "STORAGE_DSN='$dsn'"
           # The variable would override the store of a configuration file.

@@ -1,7 +1,8 @@
 # shellcheck shell=bash
 # The three database machines of deployments/patroni on loopback, in HJ_HOME/patroni; sourced after lib.sh.
 #
-# Host N is 127.0.0.N. It has PostgreSQL at the port HJ_DATABASE_BASE, Patroni at the next one, and etcd at the two after that.
+# Host N is 127.0.0.N. It has PostgreSQL at the port HJ_DATABASE_BASE, Patroni at the next one, and etcd at the three after that.
+# The last of them has etcd's metrics.
 
 # The first start decides the ports, because etcd stores them.
 HJ_DATABASE_BASE=$(cat "$HJ_HOME/patroni/hosts/port" 2>/dev/null || echo "${HJ_DATABASE_BASE:-5540}")
@@ -31,6 +32,9 @@ patroni_install() (
   need_command etcd etcd-server "Patroni elects the primary in it"
   need_command openssl openssl "it makes the certificates of the database servers"
   need_command pgrep procps "it finds the processes of PostgreSQL"
+  need_command setpriv util-linux "it ties Patroni to the check of its disk"
+  want_command pgbackrest pgbackrest "scripts/database archive fails without it"
+  want_command cc gcc "scripts/database hang-disk fails without it"
   venv=$(patroni_venv)
   umask 022
   mkdir -p "${venv%/*}"
@@ -55,33 +59,64 @@ cluster_is_ha() { patroni_exists && [[ ! -e $HJ_HOME/postgres ]]; }
 patroni_dsn() { cat "$HJ_HOME/patroni/hosts/dsn"; }
 host_directory() { realpath -m "$HJ_HOME/patroni/hosts/db$1"; }
 
-# Makes the files of three machines once, and moves their paths and ports.
+# host_urls SCHEME PORT: of the three hosts, with commas.
+host_urls() { echo "$1://127.0.0.1:$2,$1://127.0.0.2:$2,$1://127.0.0.3:$2"; }
+
+# Prints the settings with which a node finds Patroni and etcd.
+patroni_node_settings() {
+  echo "POSTGRES_PATRONI_URLS=$(host_urls https $((HJ_DATABASE_BASE + 1)))"
+  echo "POSTGRES_ETCD_URLS=$(host_urls http $((HJ_DATABASE_BASE + 4)))"
+}
+
+# move_to_host N FILE…: replaces the paths and the ports of a real machine.
+move_to_host() {
+  local base=$HJ_DATABASE_BASE
+  sed -i -E -e "s#/(etc|var/lib)/(patroni|etcd)/#$(host_directory "$1")/\2/#" -e "s/:5432\b/:$base/g;t;s/:8008\b/:$((base + 1))/g;t" \
+    -e "s/:2379\b/:$((base + 2))/g;t;s/:2380\b/:$((base + 3))/g;t;s/:2381\b/:$((base + 4))/g" "${@:2}"
+}
+
+# install_hosts DIRECTORY: writes the shipped files of the three hosts. Passwords and certificates stay.
+install_hosts() {
+  local n shipped=$HJ_ROOT/deployments/patroni
+  for n in "${HJ_DATABASE_HOSTS[@]}"; do
+    "$shipped/setup-machine" "$1" "db$n" db1=127.0.0.1 db2=127.0.0.2 db3=127.0.0.3
+    move_to_host "$n" "$1/db$n"/{patroni/{cluster,machine}.yml,etcd/etcd.env}
+    # The user of a trial need not be postgres, and only that user can enter the socket's directory.
+    sed -i 's/local all postgres peer/local all postgres trust/' "$1/db$n/patroni/cluster.yml"
+    # A trial must never reset this machine.
+    printf '%s\n' 'watchdog: { mode: "off" }' \
+      "postgresql: { parameters: { unix_socket_directories: \"$(host_directory "$n")\" } }" >"$1/db$n/patroni/trial.yml"
+  done
+  if have cc; then
+    cc -shared -fPIC -o "$1/slow_fsync.so" "$HJ_ROOT/scripts/lib/slow_fsync.c" || note "scripts/database hang-disk will not work"
+  fi
+  cp "$shipped/watch-disk" "$1/"
+  if ((EUID == 0)); then chown -R "$(pg_user)" "$HJ_HOME/patroni/"; fi
+}
+
+# Makes the files of three machines once.
 patroni_configure() {
-  if patroni_exists; then return 0; fi
-  local n host port new=$HJ_HOME/patroni/hosts.new base=$HJ_DATABASE_BASE
-  local ports="s/:5432\b/:$base/g;t;s/:8008\b/:$((base + 1))/g;t;s/:2379\b/:$((base + 2))/g;t;s/:2380\b/:$((base + 3))/g"
-  for ((port = base; port < base + 4; port++)); do
-    if (: <"/dev/tcp/127.0.0.1/$port") 2>/dev/null; then die "port $port is in use; HJ_DATABASE_BASE chooses four other ports"; fi
+  local port new=$HJ_HOME/patroni/hosts.new base=$HJ_DATABASE_BASE
+  if patroni_exists; then
+    # The hosts of version 0.4 lack it.
+    [[ -e $HJ_HOME/patroni/hosts/watch-disk ]] || install_hosts "$HJ_HOME/patroni/hosts"
+    return 0
+  fi
+  for ((port = base; port < base + 5; port++)); do
+    if (: <"/dev/tcp/127.0.0.1/$port") 2>/dev/null; then die "port $port is in use; HJ_DATABASE_BASE chooses five other ports"; fi
   done
   [[ -e $HJ_HOME/patroni ]] || pg_make_directory "$HJ_HOME/patroni" >/dev/null
   rm -rf "$new"
   "$HJ_ROOT/deployments/patroni/setup" "$new" "${HJ_DATABASE_HOSTS[@]/#/127.0.0.}" >/dev/null
-  for n in "${HJ_DATABASE_HOSTS[@]}"; do
-    host=$(host_directory "$n")
-    sed -i -E -e "s#/(etc|var/lib)/(patroni|etcd)/#$host/\2/#" -e "$ports" "$new/db$n"/{patroni/*.yml,etcd/etcd.env}
-    # A trial must never reset this machine. The three sockets would have the same path.
-    printf '%s\n' 'watchdog: { mode: "off" }' \
-      'postgresql: { use_unix_socket: false, parameters: { unix_socket_directories: "" } }' >"$new/db$n/patroni/trial.yml"
-  done
-  sed -i "$ports" "$new/dsn"
+  move_to_host 1 "$new/dsn"
   echo "$base" >"$new/port"
-  if ((EUID == 0)); then chown -R "$(pg_user)" "$HJ_HOME/patroni/"; fi
+  install_hosts "$new"
   mv "$new" "$HJ_HOME/patroni/hosts"
 }
 
 # --- processes --------------------------------------------------------------------------------------------------
 
-# host_pid N etcd|patroni|postgres: false unless it runs. The working directory shows that the id is not another's by now.
+# host_pid N etcd|patroni|postgres|bucket: false unless it runs. The working directory shows that the id is not another's by now.
 host_pid() {
   local host file pid
   host=$(host_directory "$1")
@@ -93,7 +128,7 @@ host_pid() {
   [[ $(pg_as readlink "/proc/$pid/cwd") == "$host"* ]] && echo "$pid"
 }
 
-# host_spawn N etcd|patroni [NAME=value]… PROGRAM [ARGUMENT]…: starts it unless it runs.
+# host_spawn N etcd|patroni|bucket [NAME=value]… PROGRAM [ARGUMENT]…: starts it unless it runs.
 host_spawn() {
   if host_pid "$1" "$2" >/dev/null; then return 0; fi
   local log=$HJ_HOME/logs/db$1-$2.log
@@ -107,6 +142,14 @@ etcd_start() {
   local settings
   mapfile -t settings < <(grep ^ETCD_ "$(host_directory "$1")/etcd/etcd.env")
   host_spawn "$1" etcd "${settings[@]}" etcd
+}
+
+patroni_spawn() {
+  local host settings
+  host=$(host_directory "$1")
+  settings=("PGBACKREST_CONFIG=$host/pgbackrest.conf")
+  if [[ -e $host/../slow_fsync.so ]]; then settings+=("LD_PRELOAD=${host%/*}/slow_fsync.so" "HJ_SLOW_FSYNC=$host/slow-disk"); fi
+  host_spawn "$1" patroni "${settings[@]}" "$(patroni_venv)/bin/python" -I "${host%/*}/watch-disk" "$host/patroni"
 }
 
 # with_descendants PID…: each process of PostgreSQL has a process group of its own, so they are found by their parents.
@@ -183,13 +226,15 @@ patroni_is_whole() {
 patroni_heal() {
   local n deadline=$((SECONDS + HJ_DATABASE_SECONDS))
   mkdir -p "$HJ_HOME/logs"
+  if archive_is_on; then archive_set work; fi
   for n in "${HJ_DATABASE_HOSTS[@]}"; do
+    rm -f "$(host_directory "$n")/slow-disk"
     host_signal CONT "$n"
     etcd_start "$n"
   done
   for n in "${HJ_DATABASE_HOSTS[@]}"; do
     wait_for 60 etcd_is_healthy "$n" || die "etcd of db$n is not healthy after 60 s; see $HJ_HOME/logs/db$n-etcd.log"
-    host_spawn "$n" patroni "$(patroni_venv)/bin/patroni" "$(host_directory "$n")/patroni"
+    patroni_spawn "$n"
   done
   until patroni_is_whole; do
     if ((SECONDS >= deadline)); then
@@ -209,7 +254,9 @@ patroni_start() {
 patroni_stop() {
   patroni_exists || return 0
   local n pid pids=()
+  host_signal KILL 1 bucket
   for n in "${HJ_DATABASE_HOSTS[@]}"; do
+    rm -f "$(host_directory "$n")/slow-disk"
     host_signal CONT "$n"
     if pid=$(host_pid "$n" patroni); then pids+=("$pid"); fi
   done
@@ -218,3 +265,74 @@ patroni_stop() {
   # etcd has synced all that it acknowledged. On SIGTERM its leader would wait for a successor.
   for n in "${HJ_DATABASE_HOSTS[@]}"; do host_signal KILL "$n"; done
 }
+
+# --- the WAL archive --------------------------------------------------------------------------------------------
+
+archive_is_on() { [[ -e $(host_directory 3)/patroni/archive.yml ]]; }
+archive_directory() { realpath -m "$HJ_HOME/patroni/hosts/archive"; }
+
+# archive_set work|refuse|hang: an archive that works is a directory. The others are a bucket at 127.0.0.4.
+archive_set() {
+  local n host repository=("repo1-path=$(archive_directory)")
+  host_signal KILL 1 bucket
+  if [[ $1 != work ]]; then
+    repository=(repo1-type=s3 repo1-path=/archive repo1-s3-{bucket,region,key,key-secret}"=trial" repo1-s3-uri-style=path
+      repo1-s3-endpoint=127.0.0.4 "repo1-storage-port=$HJ_DATABASE_BASE")
+  fi
+  if [[ $1 == hang ]]; then
+    # The kernel accepts the connections, and nobody reads them.
+    host_spawn 1 bucket "$(patroni_venv)/bin/python" -Ic \
+      "import signal, socket; bucket = socket.create_server(('127.0.0.4', $HJ_DATABASE_BASE), backlog=4096); signal.pause()"
+  fi
+  for n in "${HJ_DATABASE_HOSTS[@]}"; do
+    host=$(host_directory "$n")
+    printf '%s\n' '[global]' "${repository[@]}" repo1-retention-full=7 repo1-bundle=y compress-type=lz4 start-fast=y "lock-path=$host" \
+      log-level-file=off '[hellojohn]' "pg1-path=$host/patroni/data" "pg1-socket-path=$host" "pg1-port=$HJ_DATABASE_BASE" pg1-user=postgres |
+      pg_as tee "$host/pgbackrest.new" >/dev/null
+    mv "$host/pgbackrest.new" "$host/pgbackrest.conf"
+  done
+}
+
+# host_run N PROGRAM [ARGUMENT]…: as a unit of systemd on that host would.
+host_run() { PATH=$(pg_bin):$PATH pg_as env "PGBACKREST_CONFIG=$(host_directory "$1")/pgbackrest.conf" timeout 300 "${@:2}"; }
+
+# base_backup N [--if-gap]
+base_backup() { host_run "$1" bash "$(host_directory "$1")"/patroni/{base-backup,data} "${@:2}"; }
+
+host_needs_restart() { patroni_request "$1" /patroni | jq -e .pending_restart >/dev/null; }
+
+# Installs the shipped settings, restarts the servers, and makes the first base backup.
+archive_switch_on() {
+  local n files primary
+  have pgbackrest || die "pgbackrest is missing; install it and run this again"
+  primary=$(patroni_primary) || die "there is no primary now; scripts/database heal waits for one"
+  archive_set work
+  host_run "$primary" pgbackrest --stanza=hellojohn stanza-create >&2
+  for n in "${HJ_DATABASE_HOSTS[@]}"; do
+    files=$(host_directory "$n")/patroni
+    cp "$HJ_ROOT"/deployments/patroni/{restore,archive}.yml "$files/"
+    move_to_host "$n" "$files"/{restore,archive}.yml
+    chmod a+r "$files"/{restore,archive}.yml
+    kill -HUP "$(host_pid "$n" patroni)"
+  done
+  for n in "${HJ_DATABASE_HOSTS[@]}"; do
+    wait_for 60 host_needs_restart "$n" || die "Patroni of db$n has not read archive.yml"
+    patroni_request "$n" /restart -m 120 -d '{}' >/dev/null || die "db$n did not restart; see $HJ_HOME/logs/db$n-patroni.log"
+  done
+  patroni_heal
+  base_backup "$(patroni_primary)" >&2
+}
+
+# archiver_reports archived|failed: ends a WAL segment, and waits until the primary has archived all, or has failed.
+archiver_reports() {
+  local primary condition
+  primary=$(patroni_primary) || die "there is no primary now; scripts/database heal waits for one"
+  condition="last_failed_time > '$(host_psql "$primary" -Atc 'SELECT now()')'"
+  if [[ $1 == archived ]]; then
+    condition="${condition/failed/archived} AND NOT EXISTS (SELECT FROM pg_ls_archive_statusdir() WHERE name LIKE '%.ready')"
+  fi
+  host_psql "$primary" -q -c 'SET synchronous_commit = local' -c "SELECT pg_logical_emit_message(true, 'archive', '')" \
+    -c 'SELECT pg_switch_wal()' >/dev/null
+  wait_for 150 archiver_shows "$primary" "$condition" || die "db$primary has not $1 after 150 s; see $HJ_HOME/logs/db$primary-patroni.log"
+}
+archiver_shows() { [[ $(host_psql "$1" -Atc "SELECT $2 FROM pg_stat_archiver") == t ]]; }

@@ -20,7 +20,7 @@ hellojohn_floating_address: ""
 
 # Networks that may reach the console at port 9443.
 hellojohn_console_networks: [10.0.0.0/8, 172.16.0.0/12, 192.168.0.0/16]
-# Networks that may reach the metrics of the nodes (9100) and of Patroni (8008).
+# Networks that may reach the metrics of the nodes (9100), of Patroni (8008) and of etcd (2381).
 hellojohn_monitoring_networks: []
 # NTP servers, beside Debian's pool.
 hellojohn_time_servers: []

@@ -1,4 +1,4 @@
-# A standby site does not read the archive: a promotion would wait for storage that may be lost with the other site.
+# A standby site does not read the archive, whose storage may be out of its reach.
 - name: Let PostgreSQL use the WAL archive
   ansible.builtin.copy:
     src: "{{ hellojohn_shipped }}/patroni/{{ item }}"

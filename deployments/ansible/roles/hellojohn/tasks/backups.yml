@@ -1,7 +1,7 @@
 - name: Start the timers of the backups
   ansible.builtin.import_tasks: apply.yml
   vars:
-    hellojohn_apply: hellojohn-backup.timer {{ 'hellojohn-base-backup.timer' if hellojohn_backup_root else '' }}
+    hellojohn_apply: hellojohn-backup.timer {{ 'hellojohn-base-backup.timer hellojohn-archive-gap.timer' if hellojohn_backup_root else '' }}
 
 # Each term and each location gets a first backup. The units decide which machine makes it.
 - name: Make the first backups
@@ -13,4 +13,4 @@
   args:
     creates: "{{ hellojohn_backup_mark }}"
   vars:
-    hellojohn_backup_mark: /var/lib/hellojohn-playbook/backup-{{ hellojohn_state.term }}-{{ (hellojohn_backup_root | hash('sha256'))[:8] }}
+    hellojohn_backup_mark: /var/lib/hellojohn-playbook/backups-{{ hellojohn_state.term }}-{{ (hellojohn_backup_root | hash('sha256'))[:8] }}

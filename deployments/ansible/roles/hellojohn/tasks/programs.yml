@@ -23,6 +23,7 @@
     hellojohn_files:
       - { from: "{{ role_path }}/files/scripts/*", to: "{{ hellojohn_scripts }}/", mode: 755 }
       - { from: "{{ role_path }}/files/units/*", to: /etc/systemd/system/ }
+      - { from: "{{ hellojohn_shipped }}/patroni/watch-disk", to: /opt/patroni/, mode: 755 }
       - { from: "{{ hellojohn_shipped }}/patroni/*.service", to: /etc/systemd/system/ }
       - { from: "{{ hellojohn_shipped }}/patroni/*.timer", to: /etc/systemd/system/ }
       - { from: "{{ hellojohn_shipped }}/patroni/etcd-restart.conf", to: /etc/systemd/system/etcd.service.d/ }
@@ -34,6 +35,7 @@
       - { from: "{{ role_path }}/files/fence.conf", to: /etc/systemd/system/hellojohn.service.d/ }
       - { from: "{{ role_path }}/files/fence.conf", to: /etc/systemd/system/hellojohn-backup.service.d/ }
       - { from: "{{ role_path }}/files/fence.conf", to: /etc/systemd/system/hellojohn-base-backup.service.d/ }
+      - { from: "{{ role_path }}/files/fence.conf", to: /etc/systemd/system/hellojohn-archive-gap.service.d/ }
 
 - name: Install Debian's tools
   ansible.builtin.apt:

@@ -65,7 +65,8 @@
 # Until then the WAL piles up, and the first backup comes only after the operator's answer.
 - name: Create the new WAL archive
   ansible.builtin.shell: >-
-    {{ hellojohn_scripts }}/is-primary || exit 0; cd / && timeout 30 runuser -u postgres -- pgbackrest --stanza=hellojohn stanza-create
+    {{ hellojohn_scripts }}/is-primary || exit 0;
+    cd / && timeout -s KILL 30 runuser -u postgres -- pgbackrest --stanza=hellojohn stanza-create >/dev/null 2>&1
   changed_when: false
   # The first backup repeats this, and reports an error.
   failed_when: false

@@ -55,6 +55,6 @@ hellojohn_site_slot: >-
   {{ {'slots': {hellojohn_other_site: {'type': 'physical'} if hellojohn_is_active and hellojohn_state.standby else none}} }}
 
 hellojohn_public_ports: [443, 9443]
-hellojohn_private_ports: [2379, 2380, 5432, 8008, 8080, 8200, 9080, 9100, 50051]
+hellojohn_private_ports: [2379, 2380, 2381, 5432, 8008, 8080, 8200, 9080, 9100, 50051]
 hellojohn_proxies: "{{ ['haproxy'] + (['keepalived'] if hellojohn_floating_address else []) }}"
 hellojohn_archive_files: "{{ [] if not hellojohn_backup_root else ['archive.yml', 'restore.yml'] if hellojohn_is_active else ['archive.yml'] }}"
