@@ -63,7 +63,7 @@ http:
           - url: h2c://192.0.2.1:50051
           - url: h2c://192.0.2.2:50051
           - url: h2c://192.0.2.3:50051
-        serversTransport: hellojohn
+        serversTransport: hellojohn-grpc
         healthCheck: {path: "/readyz?for=lb", interval: 1s, timeout: 2s}
     # It has no health check, so it stays open while PostgreSQL is down.
     hellojohn-console:
@@ -83,9 +83,16 @@ http:
 
   serversTransports:
     hellojohn:
+      # On an idle connection to a machine that has fallen silent, a request would wait in vain and not go to another node.
+      maxIdleConnsPerHost: -1
       forwardingTimeouts:
         dialTimeout: 500ms
         # Longer than HTTP_REQUEST_TIMEOUT, so that the node says what became of a request.
         responseHeaderTimeout: 35s
-        # Shorter than HTTP_IDLE_TIMEOUT, so that no request meets a connection that the node is closing.
+    # gRPC calls share a connection. They only read, so a client can repeat them.
+    hellojohn-grpc:
+      forwardingTimeouts:
+        dialTimeout: 500ms
+        responseHeaderTimeout: 35s
+        # Shorter than HTTP_IDLE_TIMEOUT, so that no call meets a connection that the node is closing.
         idleConnTimeout: 60s

@@ -150,6 +150,12 @@ pub const ALL: &[Drill] = &[
         prepare: |setup| proxied::prepare(setup, &proxies::NGINX),
         inject: |run| proxied::behind(run, &proxies::NGINX),
     },
+    Drill {
+        name: "F26-silent",
+        title: "a machine falls silent behind each proxy",
+        prepare: proxied::silent::prepare,
+        inject: proxied::silent::behind_each,
+    },
 ];
 
 /// What proves the faults that have no drill here.
@@ -280,7 +286,10 @@ mod tests {
         assert_eq!(names("f1"), ["F1"]);
         assert_eq!(names("F7"), ["F7-oneway", "F7-chain"]);
         assert_eq!(names("F10-log"), ["F10-log"]);
-        assert_eq!(names("F26"), ["F26-haproxy", "F26-leader", "F26-traefik", "F26-caddy", "F26-nginx"]);
+        assert_eq!(
+            names("F26"),
+            ["F26-haproxy", "F26-leader", "F26-traefik", "F26-caddy", "F26-nginx", "F26-silent"]
+        );
         assert_eq!(names("all").len(), ALL.len());
         assert!(names("F99").is_empty());
     }

@@ -4,6 +4,7 @@
 //! Otherwise all are on the loopback, and every Raft link goes through a proxy of this process that holds the bytes
 //! back. Clients stand beside the bridge and always reach every node.
 
+pub mod backlog;
 pub mod frames;
 pub mod links;
 pub mod namespaces;

@@ -5,6 +5,7 @@ mod curl;
 mod outside;
 mod protocols;
 pub(super) mod proxies;
+pub(super) mod silent;
 mod stand_ins;
 mod traffic;
 

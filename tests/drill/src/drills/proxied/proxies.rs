@@ -210,6 +210,18 @@ pub(super) fn write(path: &Path, text: &str) -> Result<(), String> {
 mod tests {
     use super::*;
 
+    /// The drills run only the other file.
+    #[test]
+    fn the_haproxy_of_compose_has_the_same_health_checks() {
+        let checks = |(_, text): (&str, &'static str)| {
+            let lines = text.lines().skip_while(|line| *line != "frontend checks");
+            lines.filter(|line| !line.trim_start().starts_with('#')).collect::<Vec<_>>()
+        };
+        let expected = checks(shipped!("haproxy", "haproxy.cfg"));
+        assert!(!expected.is_empty());
+        assert_eq!(checks(shipped!("compose", "haproxy.cfg")), expected);
+    }
+
     #[test]
     fn every_address_and_path_of_the_shipped_files_is_replaced() {
         let nodes = ["127.0.0.1:1", "127.0.0.1:2", "127.0.0.1:3"].map(str::to_owned);

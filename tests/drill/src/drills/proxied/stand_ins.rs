@@ -15,12 +15,13 @@ use super::protocols;
 use super::proxies::Proxy;
 use crate::net::NODES;
 use crate::run::DrillRun;
+use hellojohn_harness::process::NodeProcess;
 use hellojohn_harness::until;
 
 const PORT: u16 = 17191;
 /// A path of people and one of administrators: HAProxy has a pool for each.
-const PEOPLE: &str = "/v1/x";
-const ADMINISTRATORS: &str = "/v1/admin/x";
+pub(super) const PEOPLE: &str = "/v1/x";
+pub(super) const ADMINISTRATORS: &str = "/v1/admin/x";
 /// A stand-in dies under a request with this query.
 const DIE: &str = "?die";
 /// A stand-in answers a request with this query with 503.
@@ -47,12 +48,14 @@ const ROUND: usize = 3 * NODES;
 
 /// What a stand-in is told, and what it has seen.
 #[derive(Debug, Default)]
-struct State {
+pub(super) struct State {
+    /// It fails the check for the leader.
+    pub(super) is_follower: AtomicBool,
     not_ready: AtomicBool,
     /// Requests for [`PEOPLE`] and [`ADMINISTRATORS`].
     requests: AtomicU64,
-    /// It takes connections and answers nothing, as a frozen process does.
-    is_silent: AtomicBool,
+    /// It accepts no connection and answers nothing, as a frozen process does.
+    pub(super) is_silent: AtomicBool,
     /// Requests for [`HOLD`] whose connection is open.
     held: AtomicU64,
     released: AtomicBool,
@@ -61,22 +64,31 @@ struct State {
 }
 
 #[derive(Debug)]
-struct StandIn {
-    address: String,
-    state: Arc<State>,
+pub(super) struct StandIn {
+    pub(super) address: String,
+    pub(super) state: Arc<State>,
     listening: JoinSet<()>,
 }
 
-/// Checks what the proxy repeats and cuts, and whom it leaves out.
-pub(super) async fn check(run: &mut DrillRun, proxy: &Proxy) -> Result<(), String> {
+/// Starts the stand-ins, and the proxy before them.
+pub(super) async fn start(
+    run: &mut DrillRun,
+    proxy: &Proxy,
+) -> Result<(Vec<StandIn>, Curl, NodeProcess), String> {
     let mut nodes = Vec::new();
     for _ in 0..NODES {
         nodes.push(StandIn::start().await.map_err(|error| format!("no stand-in for a node: {error}"))?);
     }
     let addresses: Vec<String> = nodes.iter().map(|node| node.address.clone()).collect();
-    let mut process = proxy.start(run, "proxy-of-stand-ins", PORT, &addresses)?;
+    let process = proxy.start(run, &format!("{}-of-stand-ins", proxy.program), PORT, &addresses)?;
     let curl = Curl::new(run, PORT);
     curl.until(PEOPLE, 200).await?;
+    Ok((nodes, curl, process))
+}
+
+/// Checks what the proxy repeats and cuts, and whom it leaves out.
+pub(super) async fn check(run: &mut DrillRun, proxy: &Proxy) -> Result<(), String> {
+    let (mut nodes, curl, mut process) = start(run, proxy).await?;
     protocols::long_and_large_requests_arrive(run, &curl).await?;
     begun_once(run, &curl, &nodes).await?;
     kept_after_503(run, &curl, &nodes).await?;
@@ -182,7 +194,7 @@ async fn hang_up_arrives(curl: &Curl, nodes: &[StandIn]) -> Result<(), String> {
 
 /// A write at a node that falls silent gets 502 long before the proxy's timeout, and is not sent to another node.
 async fn silent_node_is_cut(run: &mut DrillRun, curl: &Curl, nodes: &[StandIn]) -> Result<(), String> {
-    for path in [PEOPLE, ADMINISTRATORS] {
+    for (path, version) in [(PEOPLE, "--http1.1"), (ADMINISTRATORS, "--http2")] {
         let (path, before) = (format!("{path}{HOLD}"), seen(nodes));
         let silence = async {
             until_held(nodes, 1).await?;
@@ -191,10 +203,12 @@ async fn silent_node_is_cut(run: &mut DrillRun, curl: &Curl, nodes: &[StandIn]) 
             }
             until_held(nodes, 0).await
         };
-        let (status, cut) = tokio::join!(curl.status(&path, &["-m20", "-dx"]), silence);
+        // On a connection that has had a response, a client would repeat a write that ends without one.
+        let requests: [Request; 2] = [("/livez", &[version]), (&path, &["-m20", "-dx", version])];
+        let (status, cut) = tokio::join!(curl.statuses(&requests), silence);
         let arrived = seen(nodes) - before;
         run.expect(
-            cut.is_ok() && status == Ok(502) && arrived == 1,
+            cut.is_ok() && status == Ok(vec![200, 502]) && arrived == 1,
             &format!("{path} at a silent node arrives once and is 502, not {arrived} and {status:?}"),
         );
         for node in nodes {
@@ -246,7 +260,7 @@ async fn reached(curl: &Curl, nodes: &[StandIn]) -> Option<u64> {
     (said == [200; ROUND]).then(|| seen(nodes) - before)
 }
 
-fn seen(nodes: &[StandIn]) -> u64 {
+pub(super) fn seen(nodes: &[StandIn]) -> u64 {
     nodes.iter().map(|node| node.state.requests.load(Ordering::Relaxed)).sum()
 }
 
@@ -267,6 +281,7 @@ impl StandIn {
             let mut connections = JoinSet::new();
             while let Some(Ok((stream, _))) = shared.draining.run_until_cancelled(listener.accept()).await {
                 connections.spawn(answer(stream, Arc::clone(&shared)));
+                wait_while_silent(&shared).await;
             }
             drop(listener);
             connections.join_all().await;
@@ -296,9 +311,7 @@ async fn answer(stream: TcpStream, state: Arc<State>) -> Option<()> {
         if target.ends_with(HOLD) {
             hold(&mut stream, &state).await?;
         }
-        while state.is_silent.load(Ordering::Relaxed) {
-            sleep(POLL).await;
-        }
+        wait_while_silent(&state).await;
         if target == WEBSOCKET && head.contains("upgrade: websocket") && head.contains("connection: upgrade")
         {
             stream.write_all(UPGRADED.as_bytes()).await.ok()?;
@@ -309,10 +322,17 @@ async fn answer(stream: TcpStream, state: Arc<State>) -> Option<()> {
             sleep(SILENCE).await;
         }
         // As during a failover of PostgreSQL, only the check for load balancers passes.
-        let is_ready = target.contains("for=lb") && !state.not_ready.load(Ordering::Relaxed);
+        let lacks_role = target.contains("role=leader") && state.is_follower.load(Ordering::Relaxed);
+        let is_ready = target.contains("for=lb") && !lacks_role && !state.not_ready.load(Ordering::Relaxed);
         let fails = target.ends_with(UNAVAILABLE) || (target.starts_with("/readyz") && !is_ready);
         let status = if fails { "503 Service Unavailable" } else { "200 OK" };
         stream.write_all(format!("HTTP/1.1 {status}\r\nContent-Length: 0\r\n\r\n").as_bytes()).await.ok()?;
+    }
+}
+
+async fn wait_while_silent(state: &State) {
+    while state.is_silent.load(Ordering::Relaxed) {
+        sleep(POLL).await;
     }
 }
 
