@@ -3,14 +3,19 @@
 
 haproxy_url() { node_url 0; }
 
+# Without a limit, HAProxy's memory grows with the limit of open files.
+HAPROXY_CONNECTIONS=2000
+
 # The shipped file on loopback. gRPC stays at the nodes, because its port is a setting.
 # It has no TLS, unless HAPROXY_CERTIFICATE names a PEM file with a key for the public port.
+# Each request takes two connections, and the health checks need some too. So further clients wait in the kernel's backlog.
 haproxy_config() {
   local n moves=() tls=${HAPROXY_CERTIFICATE:+ ssl crt \"$HAPROXY_CERTIFICATE\"}
   for n in "${HJ_NODES[@]}"; do
     moves+=(-e "s/192\.0\.2\.$n:8080/127.0.0.1:$((HJ_HTTP_BASE + n))/" -e "s/192\.0\.2\.$n:9080/127.0.0.1:$(console_port "$n")/")
   done
   sed "${moves[@]}" -e "s|bind :443 .*|bind 127.0.0.1:$HJ_HTTP_BASE$tls|" -e "s/bind :9443 .*/bind 127.0.0.1:$(console_port 0)/" \
+    -e "/^frontend public/a\\  maxconn $((HAPROXY_CONNECTIONS / 2 - 50))" \
     -e "s/abns@hellojohn-requests/&-$HJ_HTTP_BASE/" -e '/^ *#\|stats socket\|X-Forwarded-Proto\|use_backend grpc/d' \
     -e '/^  \(user\|group\) /d' -e '/^backend grpc/,/^$/d' "$HJ_ROOT/deployments/haproxy/haproxy.cfg"
 }
@@ -35,8 +40,8 @@ haproxy_start() {
   haproxy_stop
   say "starting HAProxy"
   "$print_config" >"$config"
-  # -dR refuses a port that another HAProxy has. Without -n, its memory grows with the limit of open files.
-  PATH=$PATH:/usr/sbin haproxy -D -dR -n 2000 -f "$config" -p "$HJ_HOME/run/haproxy.pid" </dev/null >&2 9>&- ||
+  # -dR refuses a port that another HAProxy has.
+  PATH=$PATH:/usr/sbin haproxy -D -dR -n "$HAPROXY_CONNECTIONS" -f "$config" -p "$HJ_HOME/run/haproxy.pid" </dev/null >&2 9>&- ||
     die "HAProxy did not start; its reason is above, and HJ_HTTP_BASE moves its ports"
 }
 
