@@ -3,6 +3,8 @@
 
 # This directory is removed in the end, so it is never that of the user's own cluster.
 export HJ_HOME=$HJ_ROOT/.local/database-drill HJ_DATABASE_BASE=17240
+# shellcheck source=scripts/lib/patroni.sh
+. "$HJ_ROOT/scripts/lib/patroni.sh"
 
 database_drill_end() {
   local status=$? pid
@@ -16,7 +18,7 @@ database_drill_end() {
 }
 
 database_drill() {
-  local profile=dist defaults=(--svg "$HJ_ROOT/.local/database-failover.svg") options=() json=()
+  local profile=dist defaults=(--svg "$HJ_ROOT/.local/database-failover.svg") options=() json=() dsn setting
   while (($#)); do
     case $1 in
       --database) ;;
@@ -46,7 +48,10 @@ database_drill() {
   cluster_wipe
   mkdir -p "$HJ_HOME"
   install -m 600 /dev/null "$HJ_HOME/dsn"
-  "$HJ_ROOT/scripts/database" up >"$HJ_HOME/dsn" 7>&-
+  dsn=$("$HJ_ROOT/scripts/database" up 7>&-)
+  # `doctor` trusts this CA at Patroni too.
+  echo "$dsn?sslmode=verify-full&sslrootcert=$("$HJ_ROOT/scripts/database" ca)" >"$HJ_HOME/dsn"
+  for setting in $(patroni_node_settings); do options+=(--setting "$setting"); done
   say "starting the nodes and HAProxy"
   # In the background, so that a signal is heard at once. Servers must not hold the lock.
   "$HJ_DRILL" --bin "$HJ_BIN" --work "$HJ_HOME" --loopback "${json[@]}" database --script "$HJ_ROOT/scripts/database" \

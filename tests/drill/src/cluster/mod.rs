@@ -16,7 +16,7 @@ use hellojohn_harness::until;
 use nix::sys::signal::Signal;
 
 use crate::net::frames;
-use crate::net::proxy::{Proxy, RaftLink};
+use crate::net::proxy::{ProxiedLink, Proxy};
 use crate::net::{Net, NodePlacement};
 
 use node_clients::NodeClients;
@@ -90,7 +90,7 @@ impl DrillCluster {
                 if let Some(place) = self.settings.nodes.nodes.get_mut(name(to)) {
                     place.seen_at.insert(name(from), listen.clone());
                 }
-                to_node.push(RaftLink { from, to, listen, target: self.net.raft(to) });
+                to_node.push(ProxiedLink { from, to, listen, target: self.net.raft(to) });
             }
             let links = self.net.links();
             if wiring == Wiring::Messages {

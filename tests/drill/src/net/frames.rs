@@ -20,7 +20,7 @@ use tokio::time::timeout;
 use tokio_rustls::{TlsAcceptor, TlsConnector};
 
 use super::links::Links;
-use super::proxy::{LinkDirection, Proxy, RaftLink, connect, read_and_deliver};
+use super::proxy::{LinkDirection, ProxiedLink, Proxy, connect, read_and_deliver};
 use crate::cluster::settings::name;
 use crate::dice::Dice;
 
@@ -40,10 +40,10 @@ struct TlsEnds {
 
 /// One proxy for all links to a node, which must have the same addresses. The hello tells who has dialled, so all
 /// nodes can have the same `CLUSTER_NODES`, which adding a member needs. `certificates` is their directory.
-pub async fn proxy(to_node: Vec<RaftLink>, links: &Links, certificates: &Path) -> Result<Proxy, String> {
+pub async fn proxy(to_node: Vec<ProxiedLink>, links: &Links, certificates: &Path) -> Result<Proxy, String> {
     let first = to_node.first().ok_or("a proxy needs a link")?.clone();
-    let with_ends = |link: RaftLink| Ok((ends(&link, certificates)?, link));
-    let senders: Arc<[(TlsEnds, RaftLink)]> =
+    let with_ends = |link: ProxiedLink| Ok((ends(&link, certificates)?, link));
+    let senders: Arc<[(TlsEnds, ProxiedLink)]> =
         to_node.into_iter().map(with_ends).collect::<Result<_, String>>()?;
     let (links, mut connection) = (links.clone(), 1);
     Proxy::start(&first, move |stream| {
@@ -53,7 +53,7 @@ pub async fn proxy(to_node: Vec<RaftLink>, links: &Links, certificates: &Path) -
     .await
 }
 
-fn ends(link: &RaftLink, certificates: &Path) -> Result<TlsEnds, String> {
+fn ends(link: &ProxiedLink, certificates: &Path) -> Result<TlsEnds, String> {
     let node = |number: usize| name(number).to_owned();
     let failed = |what: &str, error: String| format!("{what} in {}: {error}", certificates.display());
     let read = |name: String| {
@@ -91,7 +91,12 @@ fn ends(link: &RaftLink, certificates: &Path) -> Result<TlsEnds, String> {
 }
 
 /// `None` if the connection ends before it has reached the other node.
-async fn carry(near: TcpStream, senders: Arc<[(TlsEnds, RaftLink)]>, links: Links, seed: u64) -> Option<()> {
+async fn carry(
+    near: TcpStream,
+    senders: Arc<[(TlsEnds, ProxiedLink)]>,
+    links: Links,
+    seed: u64,
+) -> Option<()> {
     let _as_it_is = near.set_nodelay(true);
     let mut near = timeout(HANDSHAKE, senders.first()?.0.near.accept(near)).await.ok()?.ok()?;
     let hello = timeout(HANDSHAKE, read_frame(&mut near)).await.ok()??;

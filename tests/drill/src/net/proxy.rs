@@ -1,4 +1,4 @@
-//! A TCP proxy for one Raft link: it delays, holds back, slows down and ends what passes.
+//! A TCP proxy for one link: it delays, holds back, slows down and ends what passes.
 //!
 //! Held bytes wait, as TCP keeps sending what was not acknowledged. A connection that is cut looks half open to both
 //! sides. Where the other end refuses, the connection ends at once.
@@ -35,7 +35,7 @@ pub(super) struct LinkDirection {
 
 /// Where a proxy stands.
 #[derive(Debug, Clone)]
-pub struct RaftLink {
+pub struct ProxiedLink {
     /// The node that dials.
     pub from: usize,
     /// The node that is dialled.
@@ -55,7 +55,7 @@ pub struct Proxy {
 
 impl Proxy {
     /// Starts it. `carry` moves the bytes of one accepted connection.
-    pub(super) async fn start<C, F>(link: &RaftLink, mut carry: C) -> Result<Self, String>
+    pub(super) async fn start<C, F>(link: &ProxiedLink, mut carry: C) -> Result<Self, String>
     where
         C: FnMut(TcpStream) -> F + Send + 'static,
         F: Future<Output = ()> + Send + 'static,
@@ -88,7 +88,7 @@ impl Proxy {
     }
 
     /// A proxy that moves bytes without understanding them.
-    pub async fn of_bytes(link: &RaftLink, links: &Links) -> Result<Self, String> {
+    pub async fn of_bytes(link: &ProxiedLink, links: &Links) -> Result<Self, String> {
         let (links, link_of) = (links.clone(), link.clone());
         Self::start(link, move |stream| carry_bytes(stream, link_of.clone(), links.clone())).await
     }
@@ -104,7 +104,7 @@ impl Proxy {
 }
 
 /// A connection to the other end; none where it refuses.
-pub(super) async fn connect(link: &RaftLink, links: &Links) -> Option<TcpStream> {
+pub(super) async fn connect(link: &ProxiedLink, links: &Links) -> Option<TcpStream> {
     links.open(link.from, link.to).await;
     links.open(link.to, link.from).await;
     let stream = timeout(CONNECT, TcpStream::connect(&link.target)).await.ok()?.ok()?;
@@ -112,7 +112,7 @@ pub(super) async fn connect(link: &RaftLink, links: &Links) -> Option<TcpStream>
     Some(stream)
 }
 
-async fn carry_bytes(near: TcpStream, link: RaftLink, links: Links) {
+async fn carry_bytes(near: TcpStream, link: ProxiedLink, links: Links) {
     // Without it the proxy would add delays of its own.
     let _as_it_is = near.set_nodelay(true);
     let Some(far) = connect(&link, &links).await else { return };

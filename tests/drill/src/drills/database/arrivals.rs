@@ -9,6 +9,7 @@ use futures::stream::FuturesUnordered;
 use tokio::time::interval;
 
 use super::client::RequestResult;
+use super::fault::DatabaseFault;
 use super::record::Errand::{
     self, ApiLogin, FormLogin, ForwardAuth, ImpatientRefresh, Logout, Refresh, Registration,
     RevokedCredential, SingleSignOn,
@@ -38,8 +39,8 @@ const MIX: [Errand; 20] = [
     RevokedCredential,
     ForwardAuth,
 ];
-/// There are idle sessions for so many seconds without any response.
-const STOCK_SECONDS: usize = 45;
+/// There are idle sessions for at least so long without any response.
+const STOCK: Duration = Duration::from_secs(45);
 const LATE: Duration = Duration::from_secs(1);
 /// Without `--rate`, the first of these that the machine can carry.
 const RATES: [u16; 3] = [20, 10, 5];
@@ -48,24 +49,52 @@ const MOST_SHARE_OF_HASHES: f64 = 0.25;
 
 /// The highest rate at which password hashes leave most of the processors to the rest.
 pub(super) fn fitting_rate(hash_time: Duration, cores: usize) -> u16 {
-    let hashing = MIX.iter().filter(|errand| matches!(errand, FormLogin | ApiLogin | Registration)).count();
+    let hashing = MIX.iter().filter(|errand| errand.needs_hash()).count();
     let share_of_one = hash_time.as_secs_f64() * hashing as f64 / MIX.len() as f64 / cores as f64;
     let [higher @ .., lowest] = RATES;
     higher.into_iter().find(|rate| f64::from(*rate) * share_of_one <= MOST_SHARE_OF_HASHES).unwrap_or(lowest)
 }
 
-/// Makes enough sessions to hold this rate through an outage.
-pub(super) async fn prepare(users: &DrillUsers, rate: u16) -> RequestResult<()> {
-    let arrivals = MIX.iter().cycle().take(usize::from(rate) * STOCK_SECONDS);
+pub(super) fn cores() -> usize {
+    std::thread::available_parallelism().map_or(1, usize::from)
+}
+
+/// Ten times the logins a second whose hashes would fill all processors.
+pub(super) fn tenfold_logins(hash_time: Duration, cores: usize) -> u16 {
+    let rate = (10_000 * cores as u128).div_ceil(hash_time.as_millis().max(1));
+    u16::try_from(rate).unwrap_or(u16::MAX)
+}
+
+/// Makes enough sessions to hold this rate through the outage of this fault.
+pub(super) async fn prepare(users: &DrillUsers, rate: u16, fault: DatabaseFault) -> RequestResult<()> {
+    let outage = STOCK.max(fault.service_aim().unwrap_or_default());
+    let count = usize::try_from(u64::from(rate) * outage.as_secs()).unwrap_or(usize::MAX);
+    let arrivals = MIX.iter().cycle().take(count);
     let refreshes = arrivals.clone().filter(|errand| matches!(errand, Refresh | ImpatientRefresh(_))).count();
-    users.prepare(refreshes, arrivals.filter(|errand| **errand == Logout).count()).await?;
-    users.client.take_requests();
-    Ok(())
+    users.prepare(refreshes, arrivals.filter(|errand| **errand == Logout).count()).await
 }
 
 /// Lets users arrive until `scenario` ends, and waits for them. Also returns how many came late or found no session.
 pub(super) async fn during<T>(
     users: &DrillUsers,
+    rate: u16,
+    scenario: impl Future<Output = T>,
+) -> (T, usize) {
+    run_errands(users, &MIX, rate, scenario).await
+}
+
+/// As [`during`], with users who only log in.
+pub(super) async fn logins_during<T>(
+    users: &DrillUsers,
+    rate: u16,
+    scenario: impl Future<Output = T>,
+) -> (T, usize) {
+    run_errands(users, &[ApiLogin], rate, scenario).await
+}
+
+async fn run_errands<T>(
+    users: &DrillUsers,
+    mix: &[Errand],
     rate: u16,
     scenario: impl Future<Output = T>,
 ) -> (T, usize) {
@@ -76,7 +105,7 @@ pub(super) async fn during<T>(
         tokio::select! {
             ended = &mut scenario, if outcome.is_none() => outcome = Some(ended),
             due = ticks.tick(), if outcome.is_none() => {
-                let errand = MIX[arrived % MIX.len()];
+                let errand = mix[arrived % mix.len()];
                 let turn = turns.entry(errand).or_default();
                 running.push(users.run_errand(errand, *turn));
                 *turn += 1;
@@ -95,6 +124,12 @@ pub(super) async fn during<T>(
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn an_overload_is_ten_times_what_the_processors_can_hash() {
+        assert_eq!(tenfold_logins(Duration::from_millis(250), 2), 80);
+        assert_eq!(tenfold_logins(Duration::from_secs(60), 1), 1);
+    }
 
     #[test]
     fn fewer_users_arrive_where_hashes_are_slow() {

@@ -79,6 +79,7 @@ impl RecordingClient {
                 status: Some(response.status),
                 is_timeout: false,
                 is_commit_unknown: response.header("x-commit-outcome") == Some("unknown"),
+                is_busy: is_busy(&response),
                 retry_after: response.number("retry-after").map(Duration::from_secs),
                 description: format!("{target}: {} {}, request {id}", response.status, error_code(&response)),
             }),
@@ -105,6 +106,14 @@ impl RecordingClient {
 pub(super) fn redirect_parameter(response: &NodeAnswer, name: &str) -> Option<String> {
     let url = Url::parse(response.header("location")?).ok()?;
     url.query_pairs().find(|(key, _)| key == name).map(|(_, value)| value.into_owned())
+}
+
+/// The login page has no code, so its 503 counts if it says when to come back.
+fn is_busy(response: &NodeAnswer) -> bool {
+    let is_page = response.header("content-type").is_some_and(|kind| kind.starts_with("text/html"));
+    response.status == 503
+        && response.header("retry-after").is_some()
+        && (is_page || response.json()["code"] == "busy")
 }
 
 fn error_code(response: &NodeAnswer) -> String {

@@ -2,11 +2,14 @@
 
 mod arrivals;
 mod client;
+mod doctor;
 mod fault;
 mod figures;
 mod flows;
 mod picture;
 mod record;
+mod relay;
+mod scenario;
 mod scram;
 mod stored_tokens;
 mod users;
@@ -16,28 +19,23 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use clap::{ArgAction, Args, ValueEnum as _, value_parser};
-use hellojohn_harness::cluster::{NAMES, PATIENCE};
+use hellojohn_harness::cluster::PATIENCE;
 use hellojohn_harness::until;
-use nix::sys::signal::Signal;
 use serde::Serialize;
-use tokio::time::{Instant, sleep};
 
 use super::{proxied, setup, upgrade};
 use crate::cluster::{DrillCluster, Wiring};
 use crate::people::{TENANT, make_tenant, put_documents};
 use crate::run::{DrillContext, DrillRun};
 use client::RecordingClient;
+use doctor::NodeDoctor;
 use fault::DatabaseFault;
 use figures::{FailureCause, FaultFigures};
 use record::FaultRecord;
+use scenario::FaultScenario;
 use stored_tokens::RefreshCounts;
 use users::DrillUsers;
 use writer::IndependentWriter;
-
-/// How long users arrive before the fault, after the recovery, and after the repair.
-const CALM: Duration = Duration::from_secs(3);
-/// Longer than Patroni's lease.
-const STANDBY_FREEZE: Duration = Duration::from_secs(25);
 
 /// The options of the drill.
 #[derive(Debug, Args)]
@@ -48,6 +46,9 @@ pub struct DatabaseDrill {
     /// A file with the DSN that the script printed
     #[arg(long)]
     dsn_file: PathBuf,
+    /// A further setting of all nodes
+    #[arg(long = "setting", value_name = "NAME=VALUE")]
+    settings: Vec<String>,
     /// The faults, separated by commas
     #[arg(long, value_delimiter = ',', action = ArgAction::Set, default_values_t = DatabaseFault::value_variants().to_vec())]
     faults: Vec<DatabaseFault>,
@@ -91,6 +92,9 @@ impl DatabaseDrill {
             RecordingClient::new(proxy.base(), &ca).map_err(|error| format!("no HTTP client: {error}"))?;
         let (users, mut runs) = (DrillUsers::new(client, Duration::from_secs(self.absence)), Vec::new());
         let rate = self.choose_rate(&users).await?;
+        let visit = NodeDoctor::at(&mut run.cluster, 0).wait_for_health("before the faults").await;
+        println!("{visit}");
+        visit.violation.map_or(Ok(()), Err)?;
         for &fault in &self.faults {
             for round in 1..=self.rounds {
                 let name = format!("{fault} {round}/{}", self.rounds);
@@ -121,7 +125,7 @@ impl DatabaseDrill {
             return Ok(rate);
         }
         let hash_time = users.time_hash().await.map_err(|failure| format!("before the faults: {failure}"))?;
-        let cores = std::thread::available_parallelism().map_or(1, usize::from);
+        let cores = arrivals::cores();
         let (rate, milliseconds) = (arrivals::fitting_rate(hash_time, cores), hash_time.as_millis());
         println!(
             "{rate} users arrive each second: a password hash takes {milliseconds} ms on one of {cores} cores"
@@ -135,6 +139,11 @@ impl DatabaseDrill {
         settings.set("STORAGE_DSN", dsn);
         // As in the shipped highly available set-ups.
         settings.set("JWT_REFRESH_OVERLAP", "2m");
+        settings.set("POSTGRES_EXPECTED_STANDBYS", "2");
+        for setting in &self.settings {
+            let (name, value) = setting.split_once('=').ok_or("--setting needs NAME=VALUE")?;
+            settings.set(name, value);
+        }
         if self.cheap_hashes {
             scram::make_cheap(IndependentWriter::start(dsn)?.find_primary_dsn().await?).await?;
             settings.set("ARGON2_MEMORY_KIB", "8");
@@ -164,52 +173,33 @@ impl DatabaseDrill {
         fault: DatabaseFault,
         rate: u16,
     ) -> Result<(FaultRecord, RefreshCounts), String> {
-        arrivals::prepare(users, rate).await.map_err(|failure| format!("before the fault: {failure}"))?;
+        arrivals::prepare(users, rate, fault)
+            .await
+            .map_err(|failure| format!("before the fault: {failure}"))?;
         users.store_half_of_tokens(IndependentWriter::start(dsn)?.find_primary_dsn().await?).await?;
+        let mut scenario = FaultScenario::prepare(fault, cluster, users, &self.script, dsn).await?;
+        users.client.take_requests();
         users.refreshes.take();
         let writer = IndependentWriter::start(dsn)?;
-        let scenario = self.break_and_heal(cluster, &writer, fault);
-        let (injected, missed_arrivals) = arrivals::during(users, rate, scenario).await;
-        let (injected, requests, commits) = (injected?, users.client.take_requests(), writer.commit_times());
+        let (played, missed) = Box::pin(arrivals::during(users, rate, scenario.play(&writer))).await;
+        let ((lasted, late), requests, commits) =
+            (played?, users.client.take_requests(), writer.commit_times());
         let refreshes = users.refreshes.take();
         let mut damage = users.verify().await.map_err(|failure| format!("after the repair: {failure}"))?;
         let emails = users.emails.borrow().clone();
         damage.lost_writes = writer.find_lost(&emails).await?;
         users.emails.borrow_mut().retain(|email| !damage.lost_writes.contains(email));
-        Ok((FaultRecord { fault, injected, commits, requests, missed_arrivals, damage }, refreshes))
-    }
-
-    /// Returns the time of the fault. Users also arrive during the repair, when an old primary comes back.
-    async fn break_and_heal(
-        &self,
-        cluster: &mut DrillCluster,
-        writer: &IndependentWriter,
-        fault: DatabaseFault,
-    ) -> Result<Instant, String> {
-        sleep(CALM).await;
-        let (primary, leader) = (writer.wait_for_primary(None).await?, cluster.leader(PATIENCE).await?);
-        let injected = Instant::now();
-        // Hosts are numbered from 1, and nodes from 0.
-        let node_of_primary = primary - 1;
-        match fault {
-            DatabaseFault::LostMachine => cluster.kill9(leader)?,
-            DatabaseFault::SilentMachine => cluster.signal(node_of_primary, Signal::SIGSTOP)?,
-            _ => {}
-        }
-        fault.inject(&self.script, primary).await?;
-        writer.wait_for_primary(fault.moves_primary().then_some(primary)).await?;
-        sleep(if fault == DatabaseFault::FrozenStandby { STANDBY_FREEZE } else { CALM }).await;
-        match fault {
-            DatabaseFault::LostMachine => cluster.start_node(leader)?,
-            DatabaseFault::SilentMachine => cluster.signal(node_of_primary, Signal::SIGCONT)?,
-            _ => {}
-        }
-        fault::heal(&self.script).await?;
-        for name in NAMES {
-            cluster.settings_mut().nodes.ready(name).await?;
-        }
-        sleep(CALM).await;
-        Ok(injected)
+        let record = FaultRecord {
+            fault,
+            injected: lasted.start,
+            repair_began: lasted.end,
+            commits,
+            requests,
+            missed_arrivals: missed + late,
+            damage,
+            visits: scenario.finish().await?,
+        };
+        Ok((record, refreshes))
     }
 }
 
@@ -223,9 +213,16 @@ async fn keep_trying<T>(mut step: impl AsyncFnMut() -> Result<T, String>) -> Res
 
 fn print_run(name: &str, record: &FaultRecord, figures: &FaultFigures) {
     println!("{name} {}: {figures}", if figures.holds() { "holds" } else { "FAILS" });
+    for visit in &record.visits {
+        println!("    {visit}");
+    }
     for (request, failure) in record.failures() {
         let (sent, ended) = (record.seconds_at(request.sent), record.seconds_at(request.ended));
         let cause = FailureCause::of(record, request, failure);
+        // There can be hundreds of them.
+        if cause == FailureCause::Stalled {
+            continue;
+        }
         println!(
             "    failed: {:?} from {sent:+.2} s to {ended:+.2} s, {failure} ({cause:?})",
             request.errand

@@ -63,7 +63,7 @@ pub(super) fn draw(runs: &[JudgedRun], rate: u16) -> String {
     let worst: Vec<&JudgedRun> = rows.iter().filter_map(|row| find_worst(row)).collect();
     let scale = PlotScale::of(&worst);
     let requests = sum(runs, |figures| figures.requests);
-    let unserved = sum(runs, |figures| figures.given_up + figures.failed);
+    let unserved = sum(runs, |figures| figures.given_up + figures.refused + figures.failed);
     let title = format!(
         "Faults of PostgreSQL: {} of {} requests served",
         with_commas(requests - unserved),
@@ -128,8 +128,7 @@ fn draw_requests(record: &FaultRecord, scale: &PlotScale) -> String {
     for requests in record.requests.chunk_by(|one, other| bar_x(one) == bar_x(other)) {
         let wait = requests.iter().map(TimedRequest::wait).max().unwrap_or_default();
         let height = (PLOT_HEIGHT * wait.as_secs_f64() / scale.longest_wait).round();
-        let has_failure =
-            requests.iter().any(|request| request.failure.is_some() && !record.is_given_up(request));
+        let has_failure = requests.iter().any(|request| record.has_failed(request));
         let (bars, least) = if has_failure { (&mut failed, 6.0) } else { (&mut served, 2.0) };
         *bars += &bar(bar_x(&requests[0]), 0.0, BAR_PITCH - 1.0, height.max(least));
     }

@@ -6,7 +6,11 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
+use super::doctor::DoctorVisit;
 use super::fault::DatabaseFault;
+
+/// A request that begins so soon after the loss of a node can still reach it.
+pub(super) const CLOSING: Duration = Duration::from_millis(100);
 
 /// What a user came for. It takes one request or several.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
@@ -23,12 +27,20 @@ pub(super) enum Errand {
     RevokedCredential,
 }
 
+impl Errand {
+    pub(super) fn needs_hash(self) -> bool {
+        matches!(self, Self::ApiLogin | Self::FormLogin | Self::Registration)
+    }
+}
+
 #[derive(Debug, Clone, Default)]
 pub(super) struct RequestFailure {
     /// `None` without a response.
     pub(super) status: Option<u16>,
     pub(super) is_timeout: bool,
     pub(super) is_commit_unknown: bool,
+    /// The node has refused to hash a password.
+    pub(super) is_busy: bool,
     pub(super) retry_after: Option<Duration>,
     /// Method, path, status, code and request id.
     pub(super) description: String,
@@ -66,6 +78,7 @@ pub(super) struct UserDamage {
 pub(super) struct FaultRecord {
     pub(super) fault: DatabaseFault,
     pub(super) injected: Instant,
+    pub(super) repair_began: Instant,
     /// When the independent writer committed, in order.
     pub(super) commits: Vec<Instant>,
     /// In the order in which they were sent.
@@ -73,6 +86,7 @@ pub(super) struct FaultRecord {
     /// Users who came late, or found no idle session.
     pub(super) missed_arrivals: usize,
     pub(super) damage: UserDamage,
+    pub(super) visits: Vec<DoctorVisit>,
 }
 
 impl FaultRecord {
@@ -88,18 +102,46 @@ impl FaultRecord {
             - self.injected.saturating_duration_since(at).as_secs_f64()
     }
 
-    /// Whether its client stopped waiting for the primary. A timeout at another time is a failure.
+    /// Whether the request was under way at a time when the fault could hold it up.
+    pub(super) fn is_exposed(&self, request: &TimedRequest) -> bool {
+        let end = match self.fault {
+            DatabaseFault::SlowLink => self.injected + self.fault.service_aim().unwrap_or_default(),
+            DatabaseFault::SilentNode => self.injected + CLOSING,
+            DatabaseFault::LockedTable => self.repair_began,
+            fault if fault.stops_writes() => self.outage().end,
+            _ => return false,
+        };
+        request.ended > self.injected && request.sent < end
+    }
+
+    /// Whether its client stopped waiting for the fault to end. A timeout at another time is a failure.
     pub(super) fn is_given_up(&self, request: &TimedRequest) -> bool {
         matches!(request.errand, Errand::ImpatientRefresh(_))
             && request.failure.as_ref().is_some_and(|failure| failure.is_timeout)
-            && self.fault.stops_writes()
-            && request.ended > self.injected
-            && request.sent < self.outage().end
+            && self.is_exposed(request)
     }
 
-    /// Without the requests that were given up.
+    /// Whether it needed a password hash during an overload, and got `busy`. At another time that is a failure.
+    pub(super) fn is_refused(&self, request: &TimedRequest) -> bool {
+        self.fault == DatabaseFault::Overload
+            && request.errand.needs_hash()
+            && request.failure.as_ref().is_some_and(|failure| failure.is_busy)
+            && request.ended > self.injected
+            && request.sent < self.repair_began
+    }
+
+    pub(super) fn has_failed(&self, request: &TimedRequest) -> bool {
+        request.failure.is_some() && !self.is_given_up(request) && !self.is_refused(request)
+    }
+
+    /// Without the requests that were given up or refused.
     pub(super) fn failures(&self) -> impl Iterator<Item = (&TimedRequest, &RequestFailure)> {
-        let others = self.requests.iter().filter(|request| !self.is_given_up(request));
-        others.filter_map(|request| Some((request, request.failure.as_ref()?)))
+        let failed = self.requests.iter().filter(|request| self.has_failed(request));
+        failed.filter_map(|request| Some((request, request.failure.as_ref()?)))
+    }
+
+    /// The requests that were sent between the fault and its repair.
+    pub(super) fn sent_during_fault(&self) -> impl Iterator<Item = &TimedRequest> {
+        self.requests.iter().filter(|request| (self.injected..self.repair_began).contains(&request.sent))
     }
 }

@@ -39,7 +39,8 @@ pub(super) struct IndependentWriter {
 
 impl IndependentWriter {
     pub(super) fn start(dsn: &str) -> Result<Self, String> {
-        let dsns = split_hosts(dsn).ok_or("the DSN must look like postgres://USER@HOST,HOST,HOST/NAME")?;
+        let (user, hosts, database) = split_dsn(dsn)?;
+        let dsns: Vec<String> = hosts.iter().map(|host| format!("{user}@{host}/{database}")).collect();
         let (commits, errors) = (watch::Sender::default(), watch::Sender::default());
         let tasks = dsns
             .iter()
@@ -120,10 +121,12 @@ async fn write_while_primary(
     }
 }
 
-fn split_hosts(dsn: &str) -> Option<Vec<String>> {
-    let (user, rest) = dsn.split_once('@')?;
-    let (hosts, database) = rest.split_once('/')?;
-    Some(hosts.split(',').map(|host| format!("{user}@{host}/{database}")).collect())
+/// Returns what comes before the hosts, the hosts, and what follows them.
+pub(super) fn split_dsn(dsn: &str) -> Result<(&str, Vec<&str>, &str), &'static str> {
+    const FORM: &str = "the DSN must look like postgres://USER@HOST,HOST,HOST/NAME";
+    let (user, rest) = dsn.split_once('@').ok_or(FORM)?;
+    let (hosts, database) = rest.split_once('/').ok_or(FORM)?;
+    Ok((user, hosts.split(',').collect(), database))
 }
 
 #[cfg(test)]

@@ -1,7 +1,10 @@
 use tokio::time::Instant;
 
 use super::super::record::UserDamage;
-use super::DatabaseFault::{Crash, FrozenStandby, KilledHost, LostMachine, SilentMachine};
+use super::DatabaseFault::{
+    Crash, FailoverArchiveHangs, FrozenStandby, HungDisk, KilledHost, LockedTable, LostMachine, Overload,
+    RestartArchiveRefuses, SilentMachine, SilentNode, SlowLink,
+};
 use super::*;
 
 const STEP: Duration = Duration::from_millis(50);
@@ -20,10 +23,12 @@ fn flawless(fault: DatabaseFault, outage_seconds: u64) -> FaultRecord {
     FaultRecord {
         fault,
         injected: outage.start,
+        repair_began: outage.end.max(outage.start + fault.least_duration()),
         commits: times.iter().copied().filter(|time| !outage.contains(time)).collect(),
         requests: times.iter().map(request).collect(),
         missed_arrivals: 0,
         damage: UserDamage::default(),
+        visits: Vec::new(),
     }
 }
 
@@ -145,4 +150,61 @@ fn refusals_are_a_violation_only_without_a_wait() {
 #[test]
 fn a_run_that_lost_its_rate_does_not_hold() {
     assert!(!FaultFigures::of(&FaultRecord { missed_arrivals: 1, ..flawless(Crash, 5) }).holds());
+}
+
+#[test]
+fn the_service_must_be_back_within_the_aim_of_the_fault() {
+    for (fault, outage, holds) in [
+        (FailoverArchiveHangs, 29, true),
+        (RestartArchiveRefuses, 30, false),
+        (HungDisk, 40, true),
+        (KilledHost, 40, true),
+    ] {
+        let figures = FaultFigures::of(&flawless(fault, outage));
+        assert_eq!((figures.missed_bounds.is_empty(), figures.violations.len()), (holds, 0), "{fault}");
+    }
+}
+
+#[test]
+fn a_slow_node_must_leave_traffic_and_stay_out() {
+    for (request, holds) in [(AT_FAULT + 199, true), (AT_FAULT + 400, false)] {
+        let mut record = flawless(SlowLink, 0);
+        record.requests[request].ended += SLOW_ROUND_TRIP;
+        assert_eq!(FaultFigures::of(&record).holds(), holds, "{request}");
+    }
+}
+
+#[test]
+fn a_fault_without_a_lost_primary_excuses_only_the_requests_that_it_holds_up() {
+    for (fault, request, status, cause) in [
+        (SilentNode, AT_FAULT, 502, FailureCause::AtKilledNode),
+        (SilentNode, AT_FAULT + 50, 502, FailureCause::Avoidable),
+        (SlowLink, AT_FAULT + 199, 503, FailureCause::Stalled),
+        (SlowLink, AT_FAULT + 200, 503, FailureCause::Avoidable),
+        (LockedTable, AT_FAULT + 299, 503, FailureCause::Stalled),
+        (LockedTable, AT_FAULT + 300, 503, FailureCause::Avoidable),
+        (LockedTable, AT_FAULT, 500, FailureCause::Avoidable),
+    ] {
+        let record = flawless(fault, 0);
+        let found = FailureCause::of(&record, &record.requests[request], &failure(status, false));
+        assert_eq!(found, cause, "{fault} {request}");
+    }
+}
+
+#[test]
+fn an_overload_refuses_some_logins_at_once_and_serves_the_others() {
+    let overload = |refused: usize, is_busy: bool, wait: Duration| {
+        let mut record = flawless(Overload, 0);
+        for (turn, request) in record.requests[AT_FAULT..AT_FAULT + 100].iter_mut().enumerate() {
+            (request.errand, request.ended) = (Errand::ApiLogin, request.sent + wait);
+            request.failure = (turn < refused).then(|| RequestFailure { is_busy, ..failure(503, false) });
+        }
+        FaultFigures::of(&record)
+    };
+    let figures = overload(90, true, STEP);
+    assert_eq!((figures.refused, figures.failed, figures.holds()), (90, 0, true));
+    assert_eq!(overload(0, true, STEP).violations, ["no login was refused"]);
+    assert_eq!(overload(100, true, STEP).violations, ["no login was served"]);
+    assert_eq!(overload(90, false, STEP).avoidable, 90);
+    assert_eq!(overload(90, true, 2 * REFUSAL_LIMIT).missed_bounds, ["a refusal took more than 1 s"]);
 }
