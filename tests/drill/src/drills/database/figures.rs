@@ -51,14 +51,14 @@ impl FailureCause {
             && request.ended < record.injected + SILENT_CUT;
         let is_past_deadline = is_after_fault && request.sent + REQUEST_DEADLINE < outage.end + RESUME_LIMIT;
         match failure.status {
-            Some(503) if failure.is_commit_unknown && is_after_fault => Self::CommitUnderWay,
-            Some(502) if record.fault == DatabaseFault::LostMachine && was_in_flight => Self::AtKilledNode,
-            Some(502) if was_cut => Self::AtKilledNode,
-            Some(503) if record.fault.loses_primary_host() && is_past_deadline => Self::PastDeadline,
             // `/authorize` reports it to the application, with a redirect.
             Some(303 | 503) if record.fault.stalls_statements() && record.is_exposed(request) => {
                 Self::Stalled
             }
+            Some(503) if failure.is_commit_unknown && is_after_fault => Self::CommitUnderWay,
+            Some(502) if record.fault == DatabaseFault::LostMachine && was_in_flight => Self::AtKilledNode,
+            Some(502) if was_cut => Self::AtKilledNode,
+            Some(503) if record.fault.loses_primary_host() && is_past_deadline => Self::PastDeadline,
             _ => Self::Avoidable,
         }
     }

@@ -87,8 +87,10 @@ impl<'a> FaultScenario<'a> {
         for node in 0..NODES {
             self.restart_node(node, &cost).await?;
         }
-        let hash_time =
-            self.users.time_hash().await.map_err(|failure| format!("before the fault: {failure}"))?;
+        self.users.retire_accounts();
+        let explain = |failure| format!("before the fault: {failure}");
+        self.users.register_accounts().await.map_err(explain)?;
+        let hash_time = self.users.time_hash().await.map_err(explain)?;
         let rate = arrivals::tenfold_logins(hash_time, cores);
         println!(
             "{rate} further logins will arrive each second: a password hash takes {} ms",
@@ -206,6 +208,7 @@ impl<'a> FaultScenario<'a> {
             relay.stop().await;
         }
         if self.surplus_logins.is_some() {
+            self.users.retire_accounts();
             for node in 0..NODES {
                 self.restart_node(node, &[]).await?;
             }

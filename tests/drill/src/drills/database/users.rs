@@ -38,6 +38,8 @@ pub(super) struct DrillUsers {
     registrations: Cell<usize>,
     /// The email addresses of the acknowledged registrations.
     pub(super) emails: RefCell<Vec<String>>,
+    /// So many of the first accounts log in no more.
+    retired_accounts: Cell<usize>,
     /// Idle sessions. One is taken out while it refreshes or logs out.
     applications: RefCell<VecDeque<ApplicationTokens>>,
     /// These sign on and open the site, several times at once.
@@ -56,6 +58,7 @@ impl DrillUsers {
             absence,
             registrations: Cell::default(),
             emails: RefCell::default(),
+            retired_accounts: Cell::default(),
             applications: RefCell::default(),
             staying_browsers: RefCell::default(),
             leaving_browsers: RefCell::default(),
@@ -67,8 +70,7 @@ impl DrillUsers {
 
     /// Makes idle sessions for so many refreshes and logouts at once, and revokes a credential of each kind.
     pub(super) async fn prepare(&self, refreshes: usize, logouts: usize) -> RequestResult<()> {
-        let known = self.emails.borrow().len();
-        self.repeat_errand(Errand::Registration, known..ACCOUNTS).await?;
+        self.register_accounts().await?;
 
         let lacking = STAYING_BROWSERS - self.staying_browsers.borrow().len();
         let (idle, wanted) = (self.leaving_browsers.borrow().len(), lacking + logouts / 2 + 1);
@@ -80,6 +82,21 @@ impl DrillUsers {
         self.repeat_errand(Errand::SingleSignOn, idle..wanted).await?;
         self.applications.borrow_mut().truncate(wanted);
         self.repeat_errand(Errand::Logout, 0..2).await
+    }
+
+    /// Makes sure that enough accounts can log in.
+    pub(super) async fn register_accounts(&self) -> RequestResult<()> {
+        let known = self.emails.borrow().len().saturating_sub(self.retired_accounts.get());
+        self.repeat_errand(Errand::Registration, known..ACCOUNTS).await
+    }
+
+    /// For a change of the nodes' hash cost, because each account keeps the cost of its registration.
+    pub(super) fn retire_accounts(&self) {
+        self.retired_accounts.set(self.emails.borrow().len());
+    }
+
+    fn pick_account(&self, turn: usize) -> Option<String> {
+        self.emails.borrow().iter().skip(self.retired_accounts.get()).cycle().nth(turn).cloned()
     }
 
     /// Gives every second idle session a stored refresh token, as after an upgrade. No errand may run meanwhile.
@@ -121,12 +138,12 @@ impl DrillUsers {
                 self.emails.borrow_mut().push(email);
             }
             Errand::ApiLogin => {
-                let Some(email) = pick(&self.emails, turn + ACCOUNTS / 2) else { return Ok(false) };
+                let Some(email) = self.pick_account(turn + ACCOUNTS / 2) else { return Ok(false) };
                 let tokens = flows.log_in(&email).await?;
                 self.applications.borrow_mut().push_back(tokens);
             }
             Errand::FormLogin => {
-                let Some(email) = pick(&self.emails, turn) else { return Ok(false) };
+                let Some(email) = self.pick_account(turn) else { return Ok(false) };
                 let cookies = flows.log_in_by_form(&email).await?;
                 self.leaving_browsers.borrow_mut().push_back(cookies);
             }
