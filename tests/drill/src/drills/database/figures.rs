@@ -10,13 +10,12 @@ use serde::Serialize;
 
 use super::doctor::DoctorVisit;
 use super::fault::DatabaseFault;
-use super::record::{CLOSING, Errand, FaultRecord, RequestFailure, TimedRequest};
+use super::record::{CLOSING, Errand, FaultRecord, RESUME_LIMIT, RequestFailure, TimedRequest};
 use super::relay::SLOW_ROUND_TRIP;
 use crate::net::NODES;
 
 /// The default of `HTTP_REQUEST_TIMEOUT`.
 const REQUEST_DEADLINE: Duration = Duration::from_secs(30);
-const RESUME_LIMIT: Duration = Duration::from_secs(1);
 /// Under overload, how long a refusal may take, and how long a request that is served.
 const REFUSAL_LIMIT: Duration = Duration::from_secs(1);
 const OVERLOAD_WAIT_LIMIT: Duration = Duration::from_secs(10);

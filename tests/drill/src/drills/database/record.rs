@@ -11,6 +11,7 @@ use super::fault::DatabaseFault;
 
 /// A request that begins so soon after the loss of a node can still reach it.
 pub(super) const CLOSING: Duration = Duration::from_millis(100);
+pub(super) const RESUME_LIMIT: Duration = Duration::from_secs(1);
 
 /// What a user came for. It takes one request or several.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
@@ -108,6 +109,8 @@ impl FaultRecord {
             DatabaseFault::SlowLink => self.injected + self.fault.service_aim().unwrap_or_default(),
             DatabaseFault::SilentNode => self.injected + CLOSING,
             DatabaseFault::LockedTable => self.repair_began,
+            // In so long an outage, a node refuses requests at once until it has found the new primary.
+            DatabaseFault::HungDisk => self.outage().end + RESUME_LIMIT,
             fault if fault.stops_writes() => self.outage().end,
             _ => return false,
         };

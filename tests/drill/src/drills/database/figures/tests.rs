@@ -59,7 +59,7 @@ fn each_kind_of_damage_is_a_violation() {
 }
 
 #[test]
-fn only_three_causes_excuse_a_failure() {
+fn only_a_known_cause_excuses_a_failure() {
     for (fault, request, failure, cause) in [
         (Crash, AT_FAULT, failure(503, true), FailureCause::CommitUnderWay),
         (Crash, 0, failure(503, true), FailureCause::Avoidable),
