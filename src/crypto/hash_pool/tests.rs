@@ -194,7 +194,7 @@ async fn a_caller_that_has_waited_elsewhere_goes_before_later_ones() {
     assert!(futures::poll!(earlier.as_mut()).is_pending());
     let next = pool.shared.state().queue.pop();
     gate.set(GateState::Open);
-    assert!(matches!(next, Some(HashJob::Verify { .. })));
+    assert!(matches!(next, Some((HashJob::Verify { .. }, None))));
     for task in [running, later] {
         task.await.unwrap().unwrap();
     }
