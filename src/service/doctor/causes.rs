@@ -40,7 +40,7 @@ pub(super) const CAUSES: &[(&str, &str)] = &[
     ("db_lost_time", "Decide whether the older sessions end. See docs/operate/lost-time.md."),
     ("overloaded", "Look for an attack in the audit log. If these are your users, add processors or nodes. See docs/install/sizing.md."),
     ("archive_failing", "Repair the backup storage or its credentials. PostgreSQL's log has the error. Logins go on, but WAL is dropped when too much waits."),
-    ("archive_gap", "When the archive works, run `systemctl start hellojohn-base-backup` on the primary's machine."),
+    ("archive_gap", "When the archive works, a timer makes a base backup within five minutes. If the gap stays, read `journalctl -u hellojohn-archive-gap` on the primary's machine."),
     ("base_backup_old", "Read `journalctl -u hellojohn-base-backup` on the primary's machine."),
     ("backup_old", "Run `hellojohn backup`, and check its timer. See docs/operate/backup.md."),
     ("second_site_lost", "Check the link to the second site and its standby leader. See docs/operate/second-site.md."),
