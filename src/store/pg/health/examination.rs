@@ -10,8 +10,7 @@ use hellojohn_domain::databases::servers::DatabaseServers;
 use hellojohn_domain::runtime::clock::Clock;
 use serde::Serialize;
 use sqlx::postgres::PgConnection;
-use sqlx::{Connection as _, Executor as _, Row as _};
-use time::OffsetDateTime;
+use sqlx::{AssertSqlSafe, Connection as _, Executor as _, Row as _};
 use tokio::time::{Instant, sleep, timeout};
 
 use crate::connect::connect_to_host;
@@ -21,7 +20,6 @@ use crate::pg::databases::backups::LAST as LAST_BACKUP;
 use crate::pg::databases::replication::read_servers;
 use crate::pg::databases::wal_archive::{WalArchive, read_wal_archive};
 use crate::pg::delivery::outbox::{OutboxMessage as _, QueuedMail};
-use crate::pg::rows::from_db;
 use crate::statement_guard::within;
 
 /// Limit for the connection and the first statement.
@@ -31,7 +29,9 @@ const STATEMENTS: Duration = Duration::from_secs(3);
 /// A lock counts if it is still there after this time.
 const LOCK_LASTS: Duration = Duration::from_millis(500);
 
-const SERVER: &str = "SELECT current_setting('server_version'), pg_postmaster_start_time(), clock_timestamp(), \
+// Times are read as numbers, because the driver cannot parse every text of one.
+const SERVER: &str = "SELECT current_setting('server_version'), \
+    (extract(epoch FROM pg_postmaster_start_time()) * 1000)::bigint, (extract(epoch FROM clock_timestamp()) * 1000)::bigint, \
     pg_is_in_recovery(), CASE WHEN pg_is_in_recovery() THEN EXISTS (SELECT FROM pg_stat_wal_receiver) ELSE false END, \
     current_setting('transaction_read_only')::boolean";
 
@@ -158,10 +158,10 @@ async fn examine_host(dsn: &Dsn, place: usize, clock: &dyn Clock) -> Result<Exam
 async fn read_server(connection: &mut PgConnection, clock: &dyn Clock) -> sqlx::Result<ExaminedServer> {
     let before = clock.now().millis();
     let row = connection.fetch_one(SERVER).await?;
-    let (its_time, after) = (from_db(row.try_get(2)?).millis(), clock.now().millis());
+    let (its_time, after) = (row.try_get::<i64, _>(2)?, clock.now().millis());
     Ok(ExaminedServer {
         version: row.try_get(0)?,
-        started_at: from_db(row.try_get(1)?),
+        started_at: Timestamp::from_millis(row.try_get(1)?),
         clock_ahead_ms: its_time - its_time.max(before).min(after),
         is_streaming: row.try_get(4)?,
         is_read_only: row.try_get(5)?,
@@ -201,17 +201,24 @@ async fn read_primary(
         return Ok(());
     }
     primary.records = Some(UpkeepRecords {
-        created_at: read_time(connection, CREATED_AT, 0).await?,
-        last_backup_at: read_time(connection, LAST_BACKUP, 0).await?,
-        oldest_waiting_email_at: read_time(connection, QueuedMail::TABLE.backlog, 1).await?,
+        created_at: read_time(connection, CREATED_AT, "at").await?,
+        last_backup_at: read_time(connection, LAST_BACKUP, "at").await?,
+        oldest_waiting_email_at: read_time(connection, QueuedMail::TABLE.backlog, "waiting, at").await?,
     });
     Ok(())
 }
 
+/// `columns` names those of the statement, with `at` for the time.
 async fn read_time(
     connection: &mut PgConnection,
     statement: &'static str,
-    column: usize,
+    columns: &'static str,
 ) -> sqlx::Result<Option<Timestamp>> {
-    Ok(connection.fetch_one(statement).await?.try_get::<Option<OffsetDateTime>, _>(column)?.map(from_db))
+    let millis =
+        format!("SELECT (extract(epoch FROM at) * 1000)::bigint FROM ({statement}) found ({columns})");
+    Ok(connection
+        .fetch_one(AssertSqlSafe(millis))
+        .await?
+        .try_get::<Option<i64>, _>(0)?
+        .map(Timestamp::from_millis))
 }
