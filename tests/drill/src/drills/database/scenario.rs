@@ -81,7 +81,7 @@ impl<'a> FaultScenario<'a> {
     async fn make_hashes_costly(&mut self) -> Result<u16, String> {
         // The cost grows with the processors, so that one task can send that many logins on any machine.
         let cores = arrivals::cores();
-        let iterations = (4 * cores).min(64).to_string();
+        let iterations = (2 * cores).min(64).to_string();
         let cost =
             [("ARGON2_MEMORY_KIB", "65536"), ("ARGON2_ITERATIONS", &iterations), ("ARGON2_PARALLELISM", "1")];
         for node in 0..NODES {
@@ -89,8 +89,9 @@ impl<'a> FaultScenario<'a> {
         }
         self.users.retire_accounts();
         let explain = |failure| format!("before the fault: {failure}");
-        self.users.register_accounts().await.map_err(explain)?;
         let hash_time = self.users.time_hash().await.map_err(explain)?;
+        // These come several at once, so each node learns its pace on processors that the other two also use.
+        self.users.register_accounts().await.map_err(explain)?;
         let rate = arrivals::tenfold_logins(hash_time, cores);
         println!(
             "{rate} further logins will arrive each second: a password hash takes {} ms",
