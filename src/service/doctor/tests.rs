@@ -214,7 +214,7 @@ fn a_lost_node_is_named_once_and_is_critical_without_a_quorum() {
 fn nodes_with_different_issuers_are_each_named() {
     let with_issuers = |issuers: [&str; 2]| {
         codes(|seen| {
-            (0..).zip(issuers).for_each(|(place, issuer)| seen.node(place).issuer = Some(issuer.into()))
+            (0..).zip(issuers).for_each(|(place, issuer)| seen.node(place).issuer = Some(issuer.into()));
         })
     };
     assert_eq!(with_issuers(["https://a", "https://a"]), "");

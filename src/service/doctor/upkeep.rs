@@ -35,7 +35,7 @@ pub(super) fn diagnose(examination: &Examination, list: &mut FindingList) {
     }
     match &examination.mail_server {
         None => {
-            list.skip("the mail server", "SMTP_HOST is not set, and the servers of tenants are not tried")
+            list.skip("the mail server", "SMTP_HOST is not set, and the servers of tenants are not tried");
         }
         Some((address, Err(why))) => list.warn("mail_server_fails", address, why),
         Some((_, Ok(()))) => {}
@@ -70,7 +70,7 @@ fn diagnose_backups(records: &UpkeepRecords, now: Timestamp, list: &mut FindingL
     const SUBJECT: &str = "backups";
     match (records.last_backup_at, age_over(BACKUP_AGE, records.last_backup_at.or(records.created_at), now)) {
         (Some(_), Some(age)) => {
-            list.warn("backup_old", SUBJECT, format!("the last good backup is {age} old"))
+            list.warn("backup_old", SUBJECT, format!("the last good backup is {age} old"));
         }
         (None, Some(age)) => list.warn("backup_old", SUBJECT, format!("no backup was made in {age}")),
         (None, None) => list.skip(SUBJECT, "the installation is new, and has none yet"),

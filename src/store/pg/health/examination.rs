@@ -15,7 +15,7 @@ use tokio::time::{Instant, sleep, timeout};
 
 use crate::connect::connect_to_host;
 use crate::dsn::Dsn;
-use crate::error::Outage;
+use crate::error::{ErrorContext, Outage};
 use crate::pg::databases::backups::LAST as LAST_BACKUP;
 use crate::pg::databases::replication::read_servers;
 use crate::pg::databases::wal_archive::{WalArchive, read_wal_archive};
@@ -138,7 +138,7 @@ async fn examine_host(dsn: &Dsn, place: usize, clock: &dyn Clock) -> Result<Exam
         Ok((connection, server))
     };
     let (mut connection, mut server) = within(CONNECT, Box::pin(connect)).await.map_err(|error| {
-        let cause = error.context().map(|context| context.detail()).unwrap_or_default();
+        let cause = error.context().map(ErrorContext::detail).unwrap_or_default();
         let (is_running, detail) = match error.reason() {
             Some(Outage::TimedOut) => (false, format!("no response within {} s", CONNECT.as_secs())),
             Some(reason) => (!reason.is_lost_primary(), format!("{reason} ({cause})")),
