@@ -29,8 +29,8 @@ async fn wait_for_findings(env: &BTreeMap<String, String>, exit: i32, first: &[&
         let env = env.clone();
         let output = tokio::task::spawn_blocking(move || run(&["--env", "--output", "json", "doctor"], &env));
         let output = output.await.unwrap();
-        let diagnosis: Value =
-            serde_json::from_slice(&output.stdout).unwrap_or_else(|_| panic!("{}", error_output(&output)));
+        assert!(!output.stdout.is_empty(), "{}", error_output(&output));
+        let diagnosis: Value = serde_json::from_slice(&output.stdout).unwrap();
         let findings = diagnosis["findings"].as_array().unwrap();
         let codes: Vec<_> = findings.iter().map(|finding| finding["code"].as_str().unwrap()).collect();
         if output.status.code() == Some(exit) && codes.starts_with(first) {
