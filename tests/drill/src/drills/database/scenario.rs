@@ -179,7 +179,7 @@ impl<'a> FaultScenario<'a> {
             }
             DatabaseFault::EtcdMemberDown => self.run_script(&format!("stop-etcd {primary}")).await?,
             DatabaseFault::LockedTable => {
-                self.blocker = Some(lock_audit_log(writer.find_primary_dsn().await?).await?)
+                self.blocker = Some(lock_audit_log(writer.find_primary_dsn().await?).await?);
             }
             DatabaseFault::Overload => {}
         }
@@ -190,7 +190,7 @@ impl<'a> FaultScenario<'a> {
         match self.fault {
             DatabaseFault::LostMachine => self.cluster.start_node(node)?,
             DatabaseFault::SilentMachine | DatabaseFault::SilentNode => {
-                self.cluster.signal(node, Signal::SIGCONT)?
+                self.cluster.signal(node, Signal::SIGCONT)?;
             }
             DatabaseFault::SlowLink => self.relay.iter().for_each(|relay| relay.set_slow(false)),
             DatabaseFault::LockedTable => self.blocker = None,
