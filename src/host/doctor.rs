@@ -118,8 +118,7 @@ async fn examine_nodes(nodes: &BTreeMap<String, Option<ApiClient>>) -> Vec<Exami
     let asked = nodes.iter().map(|(name, client)| async move {
         let name = name.clone();
         let Some(client) = client else { return ExaminedNode { name, readiness: None } };
-        let readiness = ask_node(client).await.map_err(|why| format!("{why}, at {}", client.base()));
-        ExaminedNode { name, readiness: Some(readiness) }
+        ExaminedNode { name, readiness: Some(ask_node(client).await) }
     });
     join_all(asked).await
 }

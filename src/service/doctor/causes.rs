@@ -6,6 +6,7 @@ use hellojohn_control::Timestamp;
 /// Each code with its remedy. A code stands before all that it can cause.
 #[rustfmt::skip]
 pub(super) const CAUSES: &[(&str, &str)] = &[
+    ("first_site_lost", "Find out whether the site is lost, or only the link to it. No failover crosses sites by itself, so see \"Promote the site\" in docs/operate/second-site.md."),
     ("db_host_down", "Start the machine and its PostgreSQL, or Patroni if it manages the server. If they run, check the machine's disk and network."),
     ("db_host_refuses", "Check what the detail names: the DSN, the role's password, the server's certificate, pg_hba.conf or max_connections."),
     ("db_disk_hangs", "Repair the machine's disk. With the shipped Patroni files, a healthy standby takes over within a minute. Otherwise turn the machine off, so that a standby is promoted."),
@@ -18,7 +19,7 @@ pub(super) const CAUSES: &[(&str, &str)] = &[
     ("node_unreachable", "Start the node, and read the end of its log. If it runs, check the machine's network, and its URL in LEADER_REDIRECTS."),
     ("etcd_member_down", "Start etcd on that machine, and read its log. If it runs, see `etcdctl alarm list`, and check that it listens at this URL (ETCD_LISTEN_METRICS_URLS)."),
     ("etcd_no_quorum", "Start the missing members of etcd, or repair the network between them. Leave the primary running meanwhile."),
-    ("patroni_down", "Start Patroni on that machine, and read its log."),
+    ("patroni_down", "Start Patroni on that machine. If its unit runs, a hung disk may have stopped it; `journalctl -u patroni` shows that."),
     ("patroni_without_etcd", "Check the network from that machine to etcd, and the certificates in /etc/patroni."),
     ("patroni_paused", "Run `patronictl resume` when the maintenance is over."),
     ("no_failover_candidate", "Repair a standby, or remove its tag nofailover. `patronictl list` shows the standbys."),
@@ -39,7 +40,7 @@ pub(super) const CAUSES: &[(&str, &str)] = &[
     ("db_unavailable", "Fix the findings above, and the node returns by itself. If there is none, do what the detail says, and read the node's log."),
     ("db_lost_time", "Decide whether the older sessions end. See docs/operate/lost-time.md."),
     ("overloaded", "Look for an attack in the audit log. If these are your users, add processors or nodes. See docs/install/sizing.md."),
-    ("archive_failing", "Repair the backup storage or its credentials. PostgreSQL's log has the error. Logins go on, but WAL is dropped when too much waits."),
+    ("archive_failing", "Repair the backup storage or its credentials. PostgreSQL's log has the error; under Patroni, read `journalctl -u patroni`. Logins go on, but WAL is dropped when too much waits."),
     ("archive_gap", "When the archive works, a timer makes a base backup within five minutes. If the gap stays, read `journalctl -u hellojohn-archive-gap` on the primary's machine."),
     ("base_backup_old", "Read `journalctl -u hellojohn-base-backup` on the primary's machine."),
     ("backup_old", "Run `hellojohn backup`, and check its timer. See docs/operate/backup.md."),

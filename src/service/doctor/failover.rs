@@ -100,7 +100,7 @@ pub(super) fn diagnose(examination: &Examination, is_due: bool, list: &mut Findi
             && !is_excluded
             && (member.sync_standby || !examination.is_patroni_synchronous)
     };
-    if members().next().is_some() && !members().any(is_candidate) {
+    if patroni.len() > 1 && members().next().is_some() && !members().any(is_candidate) {
         list.add(is_due, "no_failover_candidate", "Patroni", "no standby could become the primary");
     }
 }

@@ -28,6 +28,12 @@ pub(super) fn diagnose(examination: &Examination, list: &mut FindingList) {
             }
         }
     }
+    let is_of_second_site =
+        |(name, _): (&str, _)| examination.second_site.iter().any(|member| member == name);
+    let has_primary = examination.global_database().is_some_and(|global| global.primary().is_some());
+    if none_is_ready && !has_primary && responses().next().is_some() && responses().all(is_of_second_site) {
+        list.add(true, "first_site_lost", "the first site", "neither its nodes nor its primary respond");
+    }
     for (name, node) in responses() {
         for FailingCheck { code, detail } in &node.warnings {
             let is_reported =

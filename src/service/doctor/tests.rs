@@ -166,6 +166,7 @@ fn what_prevents_a_failover_is_a_warning_until_one_is_due() {
         seen.patroni(2).tags.insert("nofailover".into(), true.into());
     });
     assert_eq!(no_candidate, "no_failover_candidate");
+    assert_eq!(codes(|seen| seen.patroni.truncate(1)), "", "a site of one machine");
     let due = codes(|seen| {
         seen.lose_host(0);
         seen.stop_logins();
@@ -208,6 +209,17 @@ fn a_lost_node_is_named_once_and_is_critical_without_a_quorum() {
         seen.node(0).raft.quorum_ok = false;
     });
     assert_eq!(two, "node_unreachable! no_quorum!");
+}
+
+#[test]
+fn a_second_site_learns_first_that_the_whole_first_site_is_lost() {
+    let lost = codes(|seen| {
+        seen.second_site = vec!["n3".into()];
+        seen.stop_logins();
+        (0..3).for_each(|place| seen.lose_host(place));
+        seen.nodes[..2].iter_mut().for_each(|node| node.readiness = Some(Err("silent".into())));
+    });
+    assert!(lost.starts_with("first_site_lost! db_host_down! "), "{lost}");
 }
 
 #[test]

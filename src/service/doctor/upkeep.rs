@@ -54,7 +54,7 @@ fn diagnose_archive(address: &str, archive: &WalArchive, now: Timestamp, list: &
     }
     if let Some(at) = archive.gap_at {
         let detail = format!(
-            "WAL was dropped at {at}, so a recovery cannot reach a later time until the next base backup"
+            "WAL from before {at} is missing, so until the next base backup, a recovery reaches only the time at which archiving began to fail"
         );
         list.warn("archive_gap", address, detail);
     }

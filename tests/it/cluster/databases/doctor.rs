@@ -70,7 +70,7 @@ async fn doctor_names_a_lock_a_lost_database_and_lost_nodes_until_none_runs() {
     assert_eq!(wait_for_findings(&env, 1, &["node_unreachable"]).await[0]["subject"], NAMES[2]);
     cluster.kill9(NAMES[1]);
     cluster.kill9(NAMES[0]);
-    wait_for_findings(&env, 5, &["node_unreachable"; 3]).await;
+    assert_eq!(wait_for_findings(&env, 5, &["node_unreachable"]).await[0]["subject"], NAMES.join(", "));
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
