@@ -63,6 +63,7 @@ upgrade_cluster() {
   for n in 1 2 3; do
     expect "the version of node$n" "$(dpkg-deb -f "$site"/hellojohn_*.deb Version)" "$(node_readiness "$n" | jq -r .build.version)"
   done
+  for n in 1 2 3; do doctor_finds_nothing on_machine "$n" hj; done
 }
 
 reboot_machines() {

@@ -35,3 +35,10 @@ see_console() {
 
 # answers URL [COMMAND…]: true when the answer is a success.
 answers() { "${@:2}" curl -fs -m 3 -o /dev/null "$1"; }
+
+# doctor_finds_nothing COMMAND…: the command runs hellojohn with a node's settings. A restart may take a moment to settle.
+doctor_finds_nothing() {
+  wait_for 60 ask_doctor "$@" || die "doctor finds a problem: $(<"$work/doctor")"
+  note "doctor finds no problem"
+}
+ask_doctor() { "$@" doctor </dev/null >"$work/doctor" 2>&1; }

@@ -41,6 +41,7 @@ try_cluster() {
   see_console "http://localhost:$((HJ_INSTALL_PORT + 1))"
 
   wait_for 60 has_two_standbys || die "the primary lacks a standby 60 s after the start"
+  doctor_finds_nothing compose exec -T node1 hellojohn
   primary=$(members_with Leader running) began=$SECONDS
   quietly podman kill "try-install-$primary-1" "try-install-etcd${primary#db}-1"
   wait_for 90 login_succeeds "$url" || die "no login succeeds 90 s after the kill of $primary"
@@ -48,4 +49,5 @@ try_cluster() {
   quietly compose up -d --wait
   wait_for 120 has_two_standbys || die "$primary is no standby 120 s after its start"
   note "$primary is back as a standby"
+  doctor_finds_nothing compose exec -T node1 hellojohn
 }
