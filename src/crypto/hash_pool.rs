@@ -4,13 +4,14 @@
 //! # Bounds
 //! - Memory: `workers × ARGON2_MEMORY_KIB`, plus one imported hash that needs more (up to 1 GiB). A second such hash at the
 //!   same time is answered [`HashPoolError::Busy`]. A short client secret takes 19 MiB, also if `ARGON2_MEMORY_KIB` is less.
-//! - Waiting: at most `queue` jobs. One more is answered [`HashPoolError::Busy`], which callers turn into 503 with
-//!   `Retry-After`. Tenants with few waiting jobs have as many places again, and tenants take turns.
+//! - Waiting: at most `queue` jobs, and no more than the threads finish in three seconds. One more is answered
+//!   [`HashPoolError::Busy`], which callers turn into 503 with `Retry-After`. Tenants with few waiting jobs have as many places again, and tenants take turns.
 //!   Half of these further places are also open to callers with an [`EarlierWait`].
 //! - A tenant's jobs run in the order in which they came, except that a caller gets credit for an [`EarlierWait`].
+//! - A job that has waited for six seconds all the same is answered [`HashPoolError::Busy`] then.
 //! - If a caller goes away, its waiting job is dropped. A running hash is finished.
 //!
-//! Metrics: `hellojohn_hash_queue_waiting`, `hellojohn_hash_inflight`. Must never hash on a caller's thread.
+//! Metrics: `hellojohn_hash_queue_waiting`, `hellojohn_hash_inflight`, `hellojohn_hash_refused_total`. Must never hash on a caller's thread.
 
 mod fair_queue;
 mod retry_times;
@@ -35,6 +36,10 @@ use super::secret::SecretString;
 /// Default number of jobs that may wait.
 pub const DEFAULT_QUEUE: usize = 64;
 const MAX_WORKERS: usize = 256;
+/// A job that would wait longer is refused at once, so that its user does not give up in the queue.
+const LONGEST_WAIT: Duration = Duration::from_secs(3);
+/// Three refusals within this time are overload.
+const OVERLOAD: Duration = Duration::from_secs(10);
 /// How long a thread without work keeps the memory of its hashes.
 const KEEPS_MEMORY: Duration = Duration::from_secs(30);
 
@@ -125,15 +130,25 @@ impl HashJob {
 
 #[derive(Default)]
 struct HashQueue {
-    queue: FairQueue<HashJob>,
+    /// Each job with the time at which it is given up. One with an [`EarlierWait`] has none.
+    queue: FairQueue<(HashJob, Option<Instant>)>,
     /// The number of [`AdmittedLogin`]s of each tenant that has any.
     admitted: HashMap<String, usize>,
     inflight: usize,
     retries: RetryTimes,
+    /// When the last jobs were refused for lack of room, the newest first.
+    refused: [Option<Instant>; 3],
     closing: bool,
 }
 
 impl HashQueue {
+    fn refuse(&mut self) -> HashPoolError {
+        self.refused.rotate_right(1);
+        self.refused[0] = Some(Instant::now());
+        metrics::counter!("hellojohn_hash_refused_total").increment(1);
+        HashPoolError::Busy
+    }
+
     fn publish(&self) {
         let gauge = |count: usize| f64::from(u32::try_from(count).unwrap_or(u32::MAX));
         metrics::gauge!("hellojohn_hash_queue_waiting").set(gauge(self.queue.len()));
@@ -166,21 +181,24 @@ impl HashPoolParts {
         }
         // An idle thread takes its job at once, so that job does not count as waiting.
         let idle = self.limits.workers.saturating_sub(state.inflight);
-        let room = self.limits.queue.saturating_add(idle);
+        let places = self.limits.queue.saturating_add(idle);
+        let room = state.retries.jobs_within(LONGEST_WAIT).max(1).saturating_add(idle).min(places);
         if state.queue.len() >= room {
-            state.queue.retain(|job| !job.is_abandoned());
+            state.queue.retain(|(job, _)| !job.is_abandoned());
         }
         // Newer callers must not fill the queue against one that has already spent most of its time.
         let is_reserved =
-            state.queue.len() < room.saturating_add(room / 2) && (self.earlier_wait)().is_some();
-        if is_reserved || !state.queue.is_full_for(tenant, room) { Ok(()) } else { Err(HashPoolError::Busy) }
+            state.queue.len() < places.saturating_add(places / 2) && (self.earlier_wait)().is_some();
+        if is_reserved || !state.queue.is_full_for(tenant, room) { Ok(()) } else { Err(state.refuse()) }
     }
 
     fn submit(&self, tenant: &str, job: HashJob) -> Result<(), HashPoolError> {
         let waited_since = (self.earlier_wait)();
         let mut state = self.state();
         self.check_room(&mut state, tenant)?;
-        state.queue.push(tenant, waited_since.unwrap_or_else(Instant::now), job);
+        let now = Instant::now();
+        let deadline = waited_since.is_none().then(|| now + 2 * LONGEST_WAIT);
+        state.queue.push(tenant, waited_since.unwrap_or(now), (job, deadline));
         state.publish();
         drop(state);
         self.work.notify_one();
@@ -194,8 +212,11 @@ impl HashPoolParts {
             if state.closing {
                 return None;
             }
-            while let Some(job) = state.queue.pop() {
-                if !job.is_abandoned() {
+            while let Some((job, deadline)) = state.queue.pop() {
+                // The pace can mislead, as when a burst meets costlier hashes than before.
+                if deadline.is_some_and(|deadline| deadline < Instant::now()) {
+                    job.refuse(state.refuse());
+                } else if !job.is_abandoned() {
                     state.inflight += 1;
                     state.publish();
                     return Some(job);
@@ -266,7 +287,7 @@ impl HashPoolParts {
         state.publish();
         drop(state);
         self.work.notify_all();
-        while let Some(job) = waiting.pop() {
+        while let Some((job, _)) = waiting.pop() {
             job.refuse(HashPoolError::ShuttingDown);
         }
     }
@@ -331,7 +352,8 @@ impl HashPool {
         // Logins that arrive together all find the queue empty. They must not all go on to the database.
         let admitted = state.admitted.entry(tenant.to_owned()).or_default();
         if *admitted / 2 >= queue.saturating_add(workers) {
-            return Err(HashPoolError::Busy);
+            // With an empty queue they wait for the database, and not for a processor.
+            return Err(if state.queue.len() == 0 { HashPoolError::Busy } else { state.refuse() });
         }
         *admitted += 1;
         Ok(AdmittedLogin { pool: self, tenant })
@@ -346,6 +368,11 @@ impl HashPool {
     /// How long a caller that was answered [`HashPoolError::Busy`] should wait. Each call takes the next free time.
     pub fn take_retry_time(&self) -> Duration {
         self.shared.state().retries.take(Instant::now())
+    }
+
+    /// Whether several jobs were refused for lack of room a moment ago.
+    pub fn is_overloaded(&self) -> bool {
+        self.shared.state().refused.iter().all(|refused| refused.is_some_and(|at| at.elapsed() < OVERLOAD))
     }
 
     /// How busy the pool is right now.

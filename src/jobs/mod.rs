@@ -159,6 +159,10 @@ pub const JOBS: &[Job] = jobs! {
     "clock", EveryNode, secs(1), secs(15), None, |node| compare_clocks(node);
     // Ends the waits for PostgreSQL while other nodes can use it.
     "outage", EveryNode, Duration::from_millis(500), secs(5), None, |node| done(node.health.compare_outage());
+    // Takes a node out of traffic while another one has a far faster link to PostgreSQL.
+    "slow link", EveryNode, Duration::from_millis(500), secs(5), None, |node| done(node.health.compare_links());
+    // Examines the installation while an administrator has the cluster page open.
+    "doctor", EveryNode, Duration::from_millis(500), secs(30), None, |node| done(node.health.diagnose_if_wanted());
     // Copies records of control-plane writes to the global database.
     "audit", Leader, secs(5), secs(60), View, |node| node.audit.run();
     // Numbers new events and wakes their readers. It asks no database while no tenant has events.
@@ -215,6 +219,8 @@ pub const JOBS: &[Job] = jobs! {
     "pictures", Leader, minutes(1), minutes(10), None, |node| node.pictures.clean_bucket();
     // Reads the time of the last good backup, for its metric and the console.
     "last backup", EveryNode, secs(30), secs(30), None, |node| node.databases.look_up_last_backup();
+    // Reads the state of the WAL archive, for its metrics.
+    "wal archive", EveryNode, secs(15), secs(30), None, |node| node.databases.look_up_wal_archive();
     // Record the identities of databases that have none, and add restores to the list of changes.
     "identity", Leader, secs(2), secs(30), None, |node| node.databases.record_global_identity();
     "own identities", Leader, secs(15), minutes(10), None, |node| node.databases.record_own_identities();

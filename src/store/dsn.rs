@@ -3,7 +3,7 @@
 use std::fmt;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
 use std::time::Duration;
 
 use hellojohn_config::value::dsn_parts::{DsnParts, InvalidDsn, SSL_CERT, SSL_ROOT_CERT, SslMode};
@@ -17,6 +17,9 @@ use zeroize::Zeroizing;
 
 const ANY_HOST: usize = usize::MAX;
 
+/// The round trips of a new connection: TCP, TLS, SCRAM and the first statements.
+const HANDSHAKE_TRIPS: u32 = 12;
+
 /// The address of a database. `Debug` shows nothing of it.
 #[derive(Clone)]
 pub struct Dsn(Arc<ParsedDsn>);
@@ -29,6 +32,7 @@ struct ParsedDsn {
     /// The place of the only host that may give connections, or [`ANY_HOST`].
     pinned_host: AtomicUsize,
     behind_pooler: AtomicBool,
+    round_trip_micros: AtomicU64,
 }
 
 /// Identifies a DSN without revealing it; for comparing within this process.
@@ -47,12 +51,20 @@ impl Dsn {
             last_host,
             pinned_host: AtomicUsize::new(ANY_HOST),
             behind_pooler,
+            round_trip_micros: AtomicU64::new(0),
         })))
     }
 
     /// What is wrong with the certificate and key files that it names, for the operator.
     pub fn file_faults(&self) -> Vec<String> {
         self.0.parts.files.iter().filter_map(|(parameter, path)| load(parameter, path).err()).collect()
+    }
+
+    /// The certificates in the file of `sslrootcert`, if it can be read.
+    pub fn root_certificates(&self) -> Option<String> {
+        let (parameter, path) =
+            self.0.parts.files.iter().find(|(parameter, _)| *parameter == SSL_ROOT_CERT)?;
+        Some(load(parameter, path).ok()?.text.expose().to_owned())
     }
 
     /// Whether a node of e250931 can use it.
@@ -161,6 +173,22 @@ impl Dsn {
                  from now on. Add pgbouncer=true to the DSN, so that this holds from the start"
             );
         }
+    }
+
+    /// The last round trip to the primary that the watcher has measured. Zero without one.
+    pub(super) fn round_trip(&self) -> Duration {
+        Duration::from_micros(self.0.round_trip_micros.load(Ordering::Relaxed))
+    }
+
+    pub(super) fn set_round_trip(&self, time: Duration) {
+        self.0
+            .round_trip_micros
+            .store(u64::try_from(time.as_micros()).unwrap_or(u64::MAX), Ordering::Relaxed);
+    }
+
+    /// How much longer a new connection takes because of the link.
+    pub(super) fn handshake_delay(&self) -> Duration {
+        HANDSHAKE_TRIPS * self.round_trip()
     }
 
     pub(super) fn is_primary_only(&self) -> bool {

@@ -104,12 +104,48 @@ async fn hashes_and_verifies() {
     assert_eq!(garbage, HashPoolError::Hash(HashError::Unreadable));
 }
 
+#[tokio::test]
+async fn a_login_that_would_wait_too_long_is_refused_although_the_queue_has_places() {
+    let (pool, gate) = start(1, 64);
+    pool.shared.state().retries.record(LONGEST_WAIT / 2, 1);
+    gate.set(GateState::Closed);
+    let mut accepted = Vec::new();
+    for waiting in 0..=2 {
+        accepted.push(spawn_hash(&pool, (waiting, 1)).await);
+    }
+    for is_overloaded in [false, false, true] {
+        assert_eq!(pool.admit("acme").map(drop), Err(HashPoolError::Busy));
+        assert_eq!(pool.is_overloaded(), is_overloaded);
+    }
+    assert!(pool.admit("calm").is_ok(), "another tenant gets the next turn");
+    assert!(
+        WAITED_SINCE.sync_scope(Instant::now(), || pool.admit("acme").is_ok()),
+        "it has waited for a failover"
+    );
+
+    gate.set(GateState::Open);
+    for hash in accepted {
+        hash.await.unwrap().unwrap();
+    }
+}
+
+#[tokio::test]
+async fn a_job_whose_time_is_up_is_refused_and_not_hashed() {
+    let (pool, _) = start(1, 4);
+    let (reply, late) = oneshot::channel();
+    let job = HashJob::Hash { password: password("secret"), reply };
+    pool.shared.state().queue.push("acme", Instant::now(), (job, Some(Instant::now())));
+    pool.hash("acme", password("secret")).await.unwrap();
+    assert_eq!((late.await.unwrap(), pool.begun()), (Err(HashPoolError::Busy), 1));
+}
+
 #[test]
 fn logins_that_arrive_together_are_limited_for_each_tenant() {
     let (pool, _) = start(1, 2);
     let admitted: Vec<_> = (0..100).filter_map(|_| pool.admit("storm").ok()).collect();
     assert_eq!(admitted.len(), 6);
     assert!(pool.admit("calm").is_ok());
+    assert!(!pool.is_overloaded(), "no hash waits");
     drop(admitted);
     assert!(pool.shared.state().admitted.is_empty());
 }
@@ -158,7 +194,7 @@ async fn a_caller_that_has_waited_elsewhere_goes_before_later_ones() {
     assert!(futures::poll!(earlier.as_mut()).is_pending());
     let next = pool.shared.state().queue.pop();
     gate.set(GateState::Open);
-    assert!(matches!(next, Some(HashJob::Verify { .. })));
+    assert!(matches!(next, Some((HashJob::Verify { .. }, None))));
     for task in [running, later] {
         task.await.unwrap().unwrap();
     }

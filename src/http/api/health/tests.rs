@@ -67,6 +67,8 @@ fn report() -> HealthReport {
         warnings: Vec::new(),
         database: Check::Ok,
         database_reason: None,
+        database_round_trip: None,
+        issuer: None,
         cache: Check::Disabled,
         keystore: Check::Ok,
         cluster,
