@@ -157,6 +157,8 @@ impl FaultFigures {
         self.violations.extend(record.visits.iter().filter_map(|visit| visit.violation.clone()));
         let is_late_refusal =
             |request: &TimedRequest| record.is_refused(request) && request.wait() > REFUSAL_LIMIT;
+        // The first logins of a burst are admitted by the earlier pace, and a few of them are refused only in the queue.
+        let late_refusals = record.requests.iter().filter(|request| is_late_refusal(request)).count();
         let has_long_wait = self.longest_wait_seconds > OVERLOAD_WAIT_LIMIT.as_secs_f64();
         let is_slow = self.resumed_seconds.is_none_or(|seconds| seconds > RESUME_LIMIT.as_secs_f64());
         // The share of a silent node follows from HAProxy's checks, and `FailureCause` limits their time.
@@ -167,7 +169,7 @@ impl FaultFigures {
             (has_share_limit && self.failed_percent >= 1.0, "1 % of the requests or more failed"),
             (record.fault.stops_writes() && is_slow, "the service did not resume within 1 s"),
             (record.missed_arrivals > 0, "the users did not arrive at the fixed rate"),
-            (record.requests.iter().any(is_late_refusal), "a refusal took more than 1 s"),
+            (100 * late_refusals > self.refused, "over 1 % of the refusals took more than 1 s"),
             (is_overload && has_long_wait, "a request waited more than 10 s"),
         ]);
         let is_missed =

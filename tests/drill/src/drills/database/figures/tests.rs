@@ -206,5 +206,8 @@ fn an_overload_refuses_some_logins_at_once_and_serves_the_others() {
     assert_eq!(overload(0, true, STEP).violations, ["no login was refused"]);
     assert_eq!(overload(100, true, STEP).violations, ["no login was served"]);
     assert_eq!(overload(90, false, STEP).avoidable, 90);
-    assert_eq!(overload(90, true, 2 * REFUSAL_LIMIT).missed_bounds, ["a refusal took more than 1 s"]);
+    assert_eq!(
+        overload(90, true, 2 * REFUSAL_LIMIT).missed_bounds,
+        ["over 1 % of the refusals took more than 1 s"]
+    );
 }
