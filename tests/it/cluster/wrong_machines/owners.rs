@@ -7,6 +7,7 @@ use crate::cluster::backups::{assert_refused, command};
 use crate::cluster::snapshots::json_output;
 use crate::cluster::{login, person};
 use crate::harness::cluster::{NAMES, ProcessCluster};
+use crate::harness::node::until;
 
 const OTHER_KEY: &str = "YW5vdGhlciBtYXN0ZXIga2V5LCAzMiBieXRlcyBsb24=";
 
@@ -56,7 +57,10 @@ async fn a_stray_node_with_the_production_dsn_changes_nothing() {
         assert!(String::from_utf8_lossy(&output.stderr).contains("belongs to another cluster"), "{output:?}");
         assert!(!output.status.success());
     }
-    let accepted = stray.admin("node1").post("/v1/admin/databases/accept", json!({})).await.expect(422);
+    let admin = stray.admin("node1");
+    let accept = || admin.post("/v1/admin/databases/accept", json!({}));
+    until("the new cluster has raised its format", || async { accept().await.status != 409 }).await;
+    let accepted = accept().await.expect(422);
     assert_eq!(accepted.json()["errors"][0]["code"], "in_use");
 
     stray.stop("node1");
