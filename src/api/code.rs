@@ -183,6 +183,8 @@ codes! {
     RegistrationRefused = "registration_refused", 3013, 403, 400 "access_denied", "The registration was refused";
     /// The tenant's registration hook gave no valid response in time.
     HookFailed = "hook_failed", 3014, 502, 502 "temporarily_unavailable", "The registration cannot be checked at the moment";
+    /// The tenant's hook for claims gave no valid response in time. An authorization code or a refresh token stays valid.
+    ClaimsUnavailable = "claims_unavailable", 3019, 503, 503 "temporarily_unavailable", "The claims of the token are not available at the moment";
     /// The tenant has bot protection, and the request has no valid `challenge_response`. The problem has a new `challenge`.
     ChallengeRequired = "challenge_required", 3016, 403, 400 "invalid_request", "A challenge must be solved first";
     /// Turnstile has not responded, or has refused the tenant's secret key.

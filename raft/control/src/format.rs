@@ -86,6 +86,8 @@ pub const PROVIDER_LOGOUT_FORMAT: u16 = 9;
 pub const DEVICE_COOKIE_FORMAT: u16 = 9;
 /// The first format with late retries of a refresh, and with public clients that keep a token which DPoP binds.
 pub const LATE_RETRY_FORMAT: u16 = 9;
+/// The first format with the hook for claims.
+pub const CLAIMS_HOOK_FORMAT: u16 = 9;
 
 /// The format of the first published release. A cluster below it was just formed, and no older release exists to which
 /// its nodes could go back.

@@ -81,7 +81,7 @@ operations! {
             ProviderFailed, EmailTaken, UnmetAuthenticationRequirements, AccessDenied, CsrfRefused, InvalidClient,
             NetworkNotAllowed, OrganizationRequired, LoginRequired,
             InvalidTarget, UpgradePending, PasswordChangeRequired, TermsRequired, MfaSetupRequired, TenantDbMissing, TenantDbError,
-            SigningKeyPending, MailboxProofRequired,
+            SigningKeyPending, ClaimsUnavailable, MailboxProofRequired,
             ChallengeRequired, ChallengeUnavailable,
         ],
     }
@@ -106,7 +106,7 @@ operations! {
             AccessDenied, ConsentRequired, InvalidMfaToken, CsrfRefused, AccountDisabled, AccountLocked, EmailUnverified,
             TenantSuspended, ClientDisabled, ProviderNotAllowed, UnmetAuthenticationRequirements, TenantDbMissing,
             NetworkNotAllowed, OrganizationRequired, LoginRequired,
-            TermsRequired, MfaSetupRequired, TenantDbError, SigningKeyPending, MailboxProofRequired,
+            TermsRequired, MfaSetupRequired, TenantDbError, SigningKeyPending, ClaimsUnavailable, MailboxProofRequired,
         ],
     }
 
@@ -130,7 +130,7 @@ operations! {
             AccessDenied, ConsentRequired, InvalidMfaToken, CsrfRefused, AccountDisabled, AccountLocked, EmailUnverified,
             TenantSuspended, ClientDisabled, ProviderNotAllowed, UnmetAuthenticationRequirements, TenantDbMissing,
             NetworkNotAllowed, OrganizationRequired, LoginRequired,
-            TermsRequired, MfaSetupRequired, TenantDbError, SigningKeyPending, MailboxProofRequired,
+            TermsRequired, MfaSetupRequired, TenantDbError, SigningKeyPending, ClaimsUnavailable, MailboxProofRequired,
         ],
     }
 
@@ -148,7 +148,7 @@ operations! {
         codes: [
             InvalidRefreshToken, CsrfRefused, TenantNotFound, ClientNotFound, TenantSuspended, ClientDisabled,
             ProviderNotAllowed, AccountDisabled, TenantDbMissing, TenantDbError, UnauthorizedClient, AccessDenied,
-            LoginRequired, NetworkNotAllowed, UnmetAuthenticationRequirements, SigningKeyPending, MailboxProofRequired,
+            LoginRequired, NetworkNotAllowed, UnmetAuthenticationRequirements, SigningKeyPending, ClaimsUnavailable, MailboxProofRequired,
         ],
     }
 

@@ -50,7 +50,7 @@ operations! {
             UnauthorizedClient, InvalidClient, ConsentRequired, TenantNotFound, ClientNotFound, TenantSuspended,
             ClientDisabled, ProviderNotAllowed, InvalidCredentials, AccountDisabled, AccountLocked, EmailUnverified,
             AccessDenied, CsrfRefused, NetworkNotAllowed, OrganizationRequired, LoginRequired, TermsRequired,
-            TenantDbMissing, TenantDbError, SigningKeyPending, MailboxProofRequired,
+            TenantDbMissing, TenantDbError, SigningKeyPending, ClaimsUnavailable, MailboxProofRequired,
         ],
     }
 
@@ -97,7 +97,7 @@ operations! {
             InvalidMfaToken, InvalidMfaCode, MfaEnrolmentNotFound, UnmetAuthenticationRequirements, Forbidden,
             MailboxProofRequired, AccessDenied, ConsentRequired, CsrfRefused, AccountDisabled, AccountLocked,
             EmailUnverified, TenantSuspended, ClientDisabled, ProviderNotAllowed, NetworkNotAllowed,
-            OrganizationRequired, LoginRequired, TenantDbMissing, TenantDbError, SigningKeyPending,
+            OrganizationRequired, LoginRequired, TenantDbMissing, TenantDbError, SigningKeyPending, ClaimsUnavailable,
         ],
     }
 }

@@ -97,7 +97,7 @@ operations! {
             ClientDisabled, ProviderNotAllowed, InvalidCredentials, AccountDisabled, AccountLocked, EmailTaken,
             UnmetAuthenticationRequirements, AccessDenied, CsrfRefused, NetworkNotAllowed, OrganizationRequired,
             LoginRequired, TermsRequired, MfaSetupRequired, RegistrationRefused, HookFailed, TenantDbMissing, TenantDbError,
-            SigningKeyPending, MailboxProofRequired,
+            SigningKeyPending, ClaimsUnavailable, MailboxProofRequired,
         ],
     }
 

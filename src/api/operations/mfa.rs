@@ -82,7 +82,7 @@ operations! {
             AccessDenied, ConsentRequired, InvalidMfaToken, InvalidMfaCode, CsrfRefused, AccountDisabled, AccountLocked,
             EmailUnverified, TenantSuspended, ClientDisabled, ProviderNotAllowed, UnmetAuthenticationRequirements,
             NetworkNotAllowed, OrganizationRequired, LoginRequired,
-            PasswordChangeRequired, TermsRequired, MfaSetupRequired, TenantDbMissing, TenantDbError, SigningKeyPending,
+            PasswordChangeRequired, TermsRequired, MfaSetupRequired, TenantDbMissing, TenantDbError, SigningKeyPending, ClaimsUnavailable,
             MailboxProofRequired, UnauthorizedClient,
         ],
     }

@@ -266,4 +266,10 @@ pub struct ClaimsPreview {
     pub saml_attributes: Option<BTreeMap<String, Vec<String>>>,
     /// The headers of forward auth.
     pub headers: Option<BTreeMap<String, String>>,
+    /// What the hook for claims has supplied, if the tokens use it.
+    #[serde(default)]
+    pub hook_values: Option<Map<String, Value>>,
+    /// Why the call of that hook has failed.
+    #[serde(default)]
+    pub hook_failure: Option<String>,
 }

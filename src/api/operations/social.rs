@@ -165,7 +165,7 @@ operations! {
         codes: [
             ConsentRequired, InvalidLoginCode, TenantSuspended, ClientDisabled, ProviderNotAllowed, AccountDisabled,
             AccountLocked, EmailUnverified, TenantDbMissing, UnmetAuthenticationRequirements, AccessDenied,
-            NetworkNotAllowed, LoginRequired, OrganizationRequired, TermsRequired, MfaSetupRequired, TenantDbError, SigningKeyPending,
+            NetworkNotAllowed, LoginRequired, OrganizationRequired, TermsRequired, MfaSetupRequired, TenantDbError, SigningKeyPending, ClaimsUnavailable,
             MailboxProofRequired,
         ],
     }
@@ -204,7 +204,7 @@ operations! {
             ProviderDomainRefused, RegistrationClosed, RegistrationRefused, HookFailed, EmailTaken, AccountDisabled,
             AccountLocked, EmailUnverified, UnmetAuthenticationRequirements, AccessDenied, CsrfRefused,
             NetworkNotAllowed, LoginRequired, OrganizationRequired, TermsRequired, MfaSetupRequired, TenantDbMissing,
-            TenantDbError, SigningKeyPending, MailboxProofRequired,
+            TenantDbError, SigningKeyPending, ClaimsUnavailable, MailboxProofRequired,
         ],
     }
 }

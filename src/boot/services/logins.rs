@@ -58,12 +58,15 @@ impl LoginSteps {
         };
         let smtp = mail_server(&shared.config, outbound.clone())?;
         let sender = MailSender { writer: mails.clone(), templates, hasher: hasher.clone(), smtp };
+        let hooks =
+            HookCaller::new(base.stores.clone(), shared.sealing.clone(), outbound.clone(), base.rng.clone());
         Ok(Self {
             sessions: Sessions::new(SessionParts {
                 base: base.clone(),
                 tokens: shared.tokens.clone(),
                 authenticator: shared.authenticator.clone(),
                 settings: settings.clone(),
+                hooks: hooks.clone(),
             }),
             factors: SecondFactors::new(FactorParts {
                 base: base.clone(),
@@ -73,12 +76,7 @@ impl LoginSteps {
                 passkeys: passkeys.clone(),
                 settings: settings.clone(),
             }),
-            hooks: HookCaller::new(
-                base.stores.clone(),
-                shared.sealing.clone(),
-                outbound.clone(),
-                base.rng.clone(),
-            ),
+            hooks,
             mail_samples: MailSamples {
                 outbox: Outbox::new(base.stores.clone(), sender),
                 stores: base.stores.clone(),

@@ -20,7 +20,8 @@ pub enum HooksCommand {
     /// A new hook gets a secret. The command shows that secret once. Only sys:admin can change the password hook.
     #[command(after_long_help = "Examples:
   hellojohn admin hooks put --tenant acme registration --to https://app.example/registration
-  hellojohn admin hooks put --tenant acme password --to https://old.example/password")]
+  hellojohn admin hooks put --tenant acme password --to https://old.example/password
+  hellojohn admin hooks put --tenant acme claims --to https://app.example/claims --on-failure omit")]
     Put(PutHookArgs),
     /// Delete a hook
     #[command(after_long_help = "Examples:
@@ -32,6 +33,7 @@ pub enum HooksCommand {
 enum HookName {
     Registration,
     Password,
+    Claims,
 }
 
 #[derive(Debug, Args)]
@@ -51,8 +53,8 @@ pub struct PutHookArgs {
     /// URL to which requests are posted
     #[arg(long, value_name = "URL")]
     to: Option<String>,
-    /// What happens to a registration when the hook fails. Default: refuse
-    #[arg(long, value_name = "RULE", value_parser = ["refuse", "allow"])]
+    /// What happens when the hook fails: allow is for registrations, and omit for claims. Default: refuse
+    #[arg(long, value_name = "RULE", value_parser = ["refuse", "allow", "omit"])]
     on_failure: Option<String>,
     /// Replace the secret. A tenant's administrator needs this to change the URL
     #[arg(long)]
@@ -76,6 +78,7 @@ impl HookArgs {
         match self.name {
             HookName::Registration => field!(Tenant.settings.hooks.registration),
             HookName::Password => field!(Tenant.settings.hooks.password),
+            HookName::Claims => field!(Tenant.settings.hooks.claims),
         }
     }
 
@@ -94,7 +97,7 @@ impl HookArgs {
 impl PutHookArgs {
     async fn run(&self, context: &mut CommandContext<'_>) -> Result<(), CommandError> {
         let (hook, path, mut patch) = (&self.hook, self.hook.path(), json!({}));
-        // The fields of the password hook have the same names.
+        // The fields of the other hooks have the same names.
         let (url_field, secret_field) = (field!(RegistrationHook.url), field!(RegistrationHook.secret));
         if let Some(url) = &self.to {
             url_field.set(&mut patch, json!(url));

@@ -77,7 +77,7 @@ pub enum AdminCommand {
     /// Manage the webhooks and log collectors of a tenant
     #[command(subcommand)]
     Webhooks(WebhooksCommand),
-    /// Set and delete the hooks that decide registrations and check imported passwords
+    /// Set and delete the hooks that decide registrations, check imported passwords and supply claims
     #[command(subcommand)]
     Hooks(HooksCommand),
     /// Give an application the accounts and groups of its users by SCIM

@@ -36,6 +36,8 @@ pub(crate) async fn show(visit: Visit) -> Shown {
         Err(problem) => return open.show_tab(&visit, "preview", values, Some(&problem)),
     };
     values["preview"] = json!(preview);
+    values["hook_response"] =
+        json!(preview.hook_values.map(|supplied| format!("{:#}", json!({"values": supplied}))));
     let explain = |claims: Map<String, Value>| DecodedJwt::unsigned(claims).explained(language);
     values["tokens"] = json!([
         ["id_token", preview.id_token.map(explain)],

@@ -105,6 +105,11 @@ const PLACES: &[SettingsPlace] = &[
         tab: "tokens",
         cards: &[
             ("settings_tokens", Open, &["settings.tokens"]),
+            (
+                "settings_claims_hook",
+                FoldedUnlessSet,
+                &["settings.hooks.claims.url", "settings.hooks.claims.secret", "settings.hooks.claims"],
+            ),
             ("settings_signing", Folded, &["settings.signingAlgs"]),
             ("settings_oauth", Folded, &["settings.clientDefaults", "settings.pushedRequests"]),
             (

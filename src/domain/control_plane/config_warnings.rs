@@ -33,6 +33,8 @@ pub enum ConfigWarning<'a> {
     WritableAttribute { value: &'a str },
     /// The client receives an attribute that the tenant neither declares nor maps, and `meant` has a similar name.
     MistypedAttribute { value: &'a str, meant: &'a str },
+    /// The client receives this value of the hook for claims, and the tenant has no such hook.
+    NoClaimsHook { value: &'a str },
     /// A service gets these scopes from its APIs, although it does not list them. Commas separate them.
     UnlistedScopes { value: String },
     /// This workload issuer has pasted keys, although it publishes keys. Only a node can find that out.
@@ -47,6 +49,7 @@ impl fmt::Display for ConfigWarning<'_> {
             Self::OpenGroup { value } => write!(f, "anybody can register and so join the default group '{value}'; set the tenant's selfRegistration or registrationDomains"),
             Self::WritableAttribute { value } => write!(f, "users can change the attribute '{value}', which this application receives; base no identity or right on it, or set its user to read"),
             Self::MistypedAttribute { value, meant } => write!(f, "the source 'custom.{value}' names no declared or mapped attribute; did you mean 'custom.{meant}'?"),
+            Self::NoClaimsHook { value } => write!(f, "the source 'hook.{value}' stays empty; set the tenant's hooks.claims"),
             Self::UnlistedScopes { value } => write!(f, "this service gets scopes of its APIs that it does not list: {value}; add those that it needs to its scopes, and set only_listed_scopes"),
             Self::PastedKeys { value } => write!(f, "the pasted keys of the issuer '{value}' stop working when it changes its key; its URL publishes keys, so set jwks to null unless other clusters share that URL"),
             Self::OpenToOrganizations => f.write_str(
@@ -86,7 +89,14 @@ pub fn find_warnings<'a>(
     warnings.extend(unknown.map(|value| ConfigWarning::NoProvider { value }));
     warnings.extend(is_open_to_strangers(settings, client).then_some(ConfigWarning::OpenToStrangers));
     warnings.extend(check_organization_accounts(settings, client));
-    let sent = sent_attributes(client, scopes);
+    let sent = sent_names(client, scopes, "custom.");
+    if settings["hooks"]["claims"].is_null() {
+        warnings.extend(
+            sent_names(client, scopes, "hook.")
+                .into_iter()
+                .map(|value| ConfigWarning::NoClaimsHook { value }),
+        );
+    }
     warnings.extend(find_mistyped(settings, &sent));
     let writable = sent.into_iter().filter(|name| settings["attributes"][*name]["user"] == "write");
     warnings.extend(writable.map(|value| ConfigWarning::WritableAttribute { value }));
@@ -127,19 +137,21 @@ fn find_unlisted_scopes<'a>(settings: &Value, client: &Value, scopes: &[Scope]) 
     (!value.is_empty()).then_some(ConfigWarning::UnlistedScopes { value })
 }
 
-/// The attributes that the client's own fields, and the `claim_sources` of its scopes, put into claims and SAML attributes.
-fn sent_attributes<'a>(client: &'a Value, scopes: &'a [Scope]) -> BTreeSet<&'a str> {
+/// The names after `prefix` in the sources that the client's own fields and its scopes put into claims and SAML attributes.
+fn sent_names<'a>(client: &'a Value, scopes: &'a [Scope], prefix: &str) -> BTreeSet<&'a str> {
     let maps = [&client["claims"], &client["saml"]["attributes"]]
         .into_iter()
         .chain(values(&client["claim_sources"]));
     let mut sent: BTreeSet<&str> =
-        maps.flat_map(values).filter_map(|source| source.as_str()?.strip_prefix("custom.")).collect();
+        maps.flat_map(values).filter_map(|source| source.as_str()?.strip_prefix(prefix)).collect();
     for scope in scopes {
         let name = scope.name.as_str();
         // The client's entry for a scope replaces the scope's own sources.
         if texts(&client["scopes"]).any(|own| own == name) && client["claim_sources"][name].is_null() {
             sent.extend(scope.claim_sources.values().filter_map(|source| match source {
-                ClaimSource::Custom(attribute) => Some(attribute.as_str()),
+                ClaimSource::Custom(name) | ClaimSource::Hook(name) => {
+                    String::from(source.clone()).starts_with(prefix).then_some(name.as_str())
+                }
                 _ => None,
             }));
         }

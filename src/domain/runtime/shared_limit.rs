@@ -16,7 +16,7 @@ pub struct SharedLimit {
 #[derive(Debug)]
 pub struct SharedPermit {
     shares: Arc<Mutex<TenantShares>>,
-    tenant: Slug,
+    holder: String,
 }
 
 impl SharedLimit {
@@ -27,18 +27,23 @@ impl SharedLimit {
 
     /// `None` if there is no place for this tenant.
     pub fn try_acquire(&self, tenant: &Slug) -> Option<SharedPermit> {
+        self.try_acquire_for(tenant.to_string(), usize::MAX)
+    }
+
+    /// For a limit that something else shares, such as clients. No holder gets more than `most` places.
+    pub fn try_acquire_for(&self, holder: String, most: usize) -> Option<SharedPermit> {
         let mut shares = self.shares.lock().unwrap_or_else(PoisonError::into_inner);
-        if !shares.has_room(tenant.as_str(), self.open, self.reserve) {
+        if shares.used_by(&holder) >= most || !shares.has_room(&holder, self.open, self.reserve) {
             return None;
         }
-        shares.add(tenant.as_str(), 1);
-        Some(SharedPermit { shares: Arc::clone(&self.shares), tenant: tenant.clone() })
+        shares.add(&holder, 1);
+        Some(SharedPermit { shares: Arc::clone(&self.shares), holder })
     }
 }
 
 impl Drop for SharedPermit {
     fn drop(&mut self) {
-        self.shares.lock().unwrap_or_else(PoisonError::into_inner).remove(self.tenant.as_str(), 1);
+        self.shares.lock().unwrap_or_else(PoisonError::into_inner).remove(&self.holder, 1);
     }
 }
 

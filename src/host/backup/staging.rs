@@ -62,6 +62,7 @@ impl DroppedItems {
         let hooks = settings.hooks.take().unwrap_or_default();
         self.add_one("registration hooks", hooks.registration);
         self.add_one("password hooks", hooks.password);
+        self.add_one("hooks for claims", hooks.claims);
         self.add_one("mail servers of tenants", settings.smtp.take());
         self.add_one("SMS gateways", settings.sms.take());
         self.add("SAML keys", settings.saml.take().map_or(0, |saml| saml.keys.len()));

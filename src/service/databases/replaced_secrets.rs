@@ -191,6 +191,7 @@ impl LaterChanges<'_> {
             };
             hooks.registration.take_if(|_| is_removed(HookKind::Registration));
             hooks.password.take_if(|_| is_removed(HookKind::Password));
+            hooks.claims.take_if(|_| is_removed(HookKind::Claims));
         }
         notes
     }
@@ -239,6 +240,12 @@ impl LaterChanges<'_> {
             {
                 hook.clone_from(now);
                 moved.push("hooks.password".to_owned());
+            }
+            if let (Some(hook), Some(now)) = (&mut hooks.claims, &now.claims)
+                && hook.url != now.url
+            {
+                hook.clone_from(now);
+                moved.push("hooks.claims".to_owned());
             }
         }
         let note = |setting: String| {

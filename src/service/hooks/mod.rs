@@ -1,13 +1,15 @@
-//! Hooks: a tenant's own server decides a registration, or checks the password of an imported user.
+//! Hooks: a tenant's own server decides a registration, checks the password of an imported user, or supplies values for claims.
 //!
 //! A request is signed like a webhook, passes the outbound guard, and has two seconds. It is never repeated.
 //!
-//! It may use `audit`. A caller must hold no database connection and no lock meanwhile, so that a dead hook delays no other
+//! It may use `access` and `audit`. A caller must hold no database connection and no lock meanwhile, so that a dead hook delays no other
 //! request. Must never log what it sends.
 
+mod claims;
 mod password;
 mod registration;
 mod response;
+mod values;
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -21,8 +23,10 @@ use hellojohn_domain::runtime::rng::{self, Rng};
 use hellojohn_domain::runtime::shared_limit::SharedLimit;
 use serde_json::{Value, json};
 
+pub(crate) use self::claims::{ClaimsRequest, ClaimsTrigger, apply_failure_rule};
 pub(crate) use self::registration::{RegistrationAttempt, RegistrationVerdict};
 use self::response::HookResponse;
+pub(crate) use self::values::HookValues;
 use crate::audit::Requester;
 use crate::user_store::UserStores;
 
@@ -42,6 +46,9 @@ struct HookParts {
     rng: Arc<dyn Rng>,
     registration_calls: SharedLimit,
     password_calls: SharedLimit,
+    claims_calls: SharedLimit,
+    /// Only counts the calls of each client.
+    claims_calls_of_clients: SharedLimit,
     delayed_refusals: SharedLimit,
 }
 
@@ -62,54 +69,48 @@ impl HookCaller {
             rng,
             registration_calls: SharedLimit::new(64, 32),
             password_calls: SharedLimit::new(64, 32),
+            claims_calls: SharedLimit::new(192, 64),
+            claims_calls_of_clients: SharedLimit::new(usize::MAX, 0),
             delayed_refusals: SharedLimit::new(128, 64),
         }))
     }
 
-    /// Posts the object `body` with the fields that both hooks get. Counts the outcome, and logs a failure.
-    async fn call(
+    /// Calls a hook that allows or refuses, unless the tenant has its share of `calls` in use.
+    async fn ask_for_verdict(
         &self,
         tenant: &Tenant,
-        kind: HookKind,
+        (kind, calls): (HookKind, &SharedLimit),
         requester: &Requester,
-        mut body: Value,
+        body: Value,
     ) -> Result<HookResponse, HookFault> {
-        let hook = kind.as_str();
-        let count = |outcome: &'static str| {
-            metrics::counter!("hellojohn_hook_calls_total", "hook" => hook, "outcome" => outcome)
-                .increment(1);
-        };
-        let calls = match kind {
-            HookKind::Registration => &self.0.registration_calls,
-            HookKind::Password => &self.0.password_calls,
-        };
         let Some(_place) = calls.try_acquire(&tenant.slug) else {
-            count("busy");
+            count_call(kind, "busy");
             return Err(HookFault::Busy);
         };
-        body["type"] = json!(format!("hook.{hook}"));
-        body["tenant"] = json!(tenant.slug.as_str());
-        body["ip"] = json!(requester.ip.to_string());
-        match Box::pin(self.post(tenant, kind, body.to_string())).await {
+        match Box::pin(self.post(tenant, kind, requester, body)).await.and_then(read_verdict) {
             Ok(response) => {
-                count(if response.allow { "allowed" } else { "refused" });
+                count_call(kind, if response.allow { "allowed" } else { "refused" });
                 Ok(response)
             }
             Err(error) => {
-                count("failed");
-                tracing::warn!(tenant = tenant.slug.as_str(), hook, %error, "a hook has failed");
+                note_failure(tenant, kind, &error);
                 Err(HookFault::Failed)
             }
         }
     }
 
-    /// Signs as Standard Webhooks 1.0.0 describes it.
+    /// Posts the object `body` with the fields that all hooks get. Signs as Standard Webhooks 1.0.0 describes it.
     async fn post(
         &self,
         tenant: &Tenant,
         kind: HookKind,
-        body: String,
-    ) -> Result<HookResponse, OutboundError> {
+        requester: &Requester,
+        mut body: Value,
+    ) -> Result<RawResponse, OutboundError> {
+        body["type"] = json!(format!("hook.{}", kind.as_str()));
+        body["tenant"] = json!(tenant.slug.as_str());
+        body["ip"] = json!(requester.ip.to_string());
+        let body = body.to_string();
         let unusable = || OutboundError::Unusable("its secret cannot be used; set it again".to_owned());
         let Some((url, Some(sealed))) = tenant.settings.hook(kind) else { return Err(unusable()) };
         let secret = self.0.sealing.open_setting(&tenant.slug, SecretField::HookSecret(kind), sealed);
@@ -126,19 +127,47 @@ impl HookCaller {
             .with_header("webhook-signature", &signature);
         let head = call.send_for_head(TIMEOUT).await?;
         let (status, mut body) = (head.status(), Vec::new());
-        let read = head.read_body_into(&mut body).await;
-        // Otherwise `onFailure: allow` would overrule a refusal for a fault of its form.
-        let is_too_long = status == 200 && matches!(read, Err(OutboundError::TooLong));
-        let response = match HookResponse::read(&body, is_too_long) {
-            Some(refusal) if !refusal.allow => return Ok(refusal),
-            other => other,
-        };
-        if status != 200 {
-            return Err(OutboundError::Unusable(format!("its status is {status}, and must be 200")));
-        }
-        read?;
-        response.ok_or_else(|| {
-            OutboundError::Unusable("its response must be JSON with `allow` as true or false".to_owned())
-        })
+        let body_error = head.read_body_into(&mut body).await.err();
+        Ok(RawResponse { status, body, body_error })
     }
+}
+
+/// A response with as much of its body as has arrived.
+struct RawResponse {
+    status: u16,
+    body: Vec<u8>,
+    body_error: Option<OutboundError>,
+}
+
+impl RawResponse {
+    /// The body of a whole response with the status 200.
+    fn into_body(self) -> Result<Vec<u8>, OutboundError> {
+        if self.status != 200 {
+            return Err(OutboundError::Unusable(format!("its status is {}, and must be 200", self.status)));
+        }
+        self.body_error.map_or(Ok(self.body), Err)
+    }
+}
+
+fn read_verdict(raw: RawResponse) -> Result<HookResponse, OutboundError> {
+    // Otherwise `onFailure: allow` would overrule a refusal for a fault of its form.
+    let is_too_long = raw.status == 200 && matches!(raw.body_error, Some(OutboundError::TooLong));
+    let response = match HookResponse::read(&raw.body, is_too_long) {
+        Some(refusal) if !refusal.allow => return Ok(refusal),
+        other => other,
+    };
+    raw.into_body()?;
+    response.ok_or_else(|| {
+        OutboundError::Unusable("its response must be JSON with `allow` as true or false".to_owned())
+    })
+}
+
+fn count_call(kind: HookKind, outcome: &'static str) {
+    metrics::counter!("hellojohn_hook_calls_total", "hook" => kind.as_str(), "outcome" => outcome)
+        .increment(1);
+}
+
+fn note_failure(tenant: &Tenant, kind: HookKind, error: &OutboundError) {
+    count_call(kind, "failed");
+    tracing::warn!(tenant = tenant.slug.as_str(), hook = kind.as_str(), %error, "a hook has failed");
 }

@@ -35,7 +35,8 @@ impl HookCaller {
         });
         // The former system may count wrong passwords.
         RequestScope::note_effect();
-        let response = Box::pin(self.call(tenant, HookKind::Password, requester, body)).await;
+        let hook = (HookKind::Password, &self.0.password_calls);
+        let response = Box::pin(self.ask_for_verdict(tenant, hook, requester, body)).await;
         response.ok().map(|response| response.allow)
     }
 

@@ -71,7 +71,8 @@ impl HookCaller {
                 "custom": user.custom,
             },
         });
-        let error = match Box::pin(self.call(tenant, HookKind::Registration, requester, body)).await {
+        let calls = (HookKind::Registration, &self.0.registration_calls);
+        let error = match Box::pin(self.ask_for_verdict(tenant, calls, requester, body)).await {
             Ok(response) if response.allow => return Ok(RegistrationVerdict(())),
             Ok(response) => refusal_with(&response.message),
             Err(HookFault::Failed) if hook.on_failure == HookFailureRule::Allow => {

@@ -33,6 +33,7 @@ use crate::factors::{SecondFactorProof, VerifiedFactor, trusted_device};
 use crate::login::pending_login::MfaRequired;
 use crate::request::login_target::LoginTarget;
 use crate::sessions::NewSession;
+use crate::sessions::start::StartedSession;
 use crate::{Code, Error};
 
 /// The result of a login whose first factor was right.
@@ -62,6 +63,15 @@ impl LoginOutcome {
             }
             Self::MfaRequired(_) => Err(Error::internal("a login asked for a second factor too late").into()),
         }
+    }
+}
+
+/// The result of the login that follows a registration or a password reset. These have taken effect even if the hook for claims
+/// fails, so the caller then responds without tokens.
+pub(crate) fn unless_hook_failed(login: AuditedResult<LoginOutcome>) -> crate::Result<Option<LoginOutcome>> {
+    match login {
+        Err(refusal) if refusal.error.code() == Code::ClaimsUnavailable => Ok(None),
+        other => other.map(Some).map_err(|refusal| refusal.error),
     }
 }
 
@@ -349,7 +359,7 @@ impl LoginService {
         report_login(&mut work, &event, used_factor.then_some(grant.amr()), is_new_device);
         let mut session =
             self.0.sessions.start_session(&mut work, target, user, event.requester, grant, now).await?;
-        if let NewSession::Browser(start) = &mut session {
+        if let StartedSession::Ready(NewSession::Browser(start)) = &mut session {
             start.keep_facts(facts);
         }
         let factor_event = verified_factor.and_then(|verified_factor| verified_factor.action).map(event_of);
@@ -370,6 +380,6 @@ impl LoginService {
             }
         };
         self.0.stores.commit_with_audit(work, &events).await?;
-        Ok(LoginOutcome::Session(session))
+        Ok(LoginOutcome::Session(self.0.sessions.finish_session(event.requester, session).await?))
     }
 }

@@ -22,7 +22,8 @@ use crate::factors::{SecondFactorProof, events_with_factor};
 use crate::login::{VerifiedPassword, parse_password};
 use crate::request::limits::{LimitedAccount, LimitedAction};
 use crate::request::login_target::{LoginTarget, RequestedTokens};
-use crate::sessions::start::{NewTokenFamily, attach_provider_login};
+use crate::sessions::hook_values::uses_hook;
+use crate::sessions::start::{NewTokenFamily, StartedSession, attach_provider_login};
 use crate::sessions::{BrowserUser, NewBrowserSession, NewSession};
 use crate::tokens::TokenSet;
 use crate::tokens::authenticator::{TokenUser, token_user_of};
@@ -217,6 +218,12 @@ impl OwnAccountService {
                 self.0.sessions.start_session(&mut work, goal, &user, event.requester, grant, now).await?
             }
             LoginTarget::Tokens(place, _) => {
+                // The new session takes them over, so that a dead hook cannot keep a user from changing the password.
+                let hook_values = if uses_hook(&place.entry, &place.client, &grant) {
+                    work.refresh_tokens().find_hook_values(token_user.session, grant.organization()).await?
+                } else {
+                    None
+                };
                 let user_agent = event.requester.user_agent.clone().filter(|_| kind == FamilyGrant::Login);
                 let opening = NewTokenFamily {
                     grant,
@@ -226,15 +233,16 @@ impl OwnAccountService {
                     target: Vec::new(),
                     nonce: None,
                     is_for_client: true,
+                    hook_values,
                 };
                 let dpop = &event.requester.dpop;
                 let (family, tokens) =
                     self.0.sessions.start_token_family(&mut work, place, &user, opening, dpop, now).await?;
                 attach_provider_login(&mut work, &place.entry.tenant, (user.id, &amr), (family, end)).await?;
-                NewSession::Tokens(tokens)
+                StartedSession::Ready(NewSession::Tokens(tokens))
             }
         };
         self.0.stores.commit_with_audit(work, &events_with_factor(event, used)).await?;
-        Ok(started)
+        Ok(self.0.sessions.finish_session(event.requester, started).await?)
     }
 }

@@ -24,7 +24,7 @@ use crate::delivery::mail::Recipient;
 use crate::hooks::{RegistrationAttempt, RegistrationVerdict};
 use crate::login::constant_time::with_constant_time;
 use crate::login::directory::is_of_directory;
-use crate::login::sequence::{LoginOutcome, SecondFactorInput, VerifiedLogin};
+use crate::login::sequence::{LoginOutcome, SecondFactorInput, VerifiedLogin, unless_hook_failed};
 use crate::login::{MfaSetupRequired, parse_password};
 use crate::protection::HumanProof;
 use crate::request::limits::{LimitedAccount, LimitedAction};
@@ -194,7 +194,7 @@ impl RegistrationService {
                     preceding: Some(event),
                     event: AccountEvent { action: AccountAction::Login, target: None, ..event },
                 };
-                Some(self.0.login.complete_login(work, login).await.map_err(|refusal| refusal.error)?)
+                unless_hook_failed(self.0.login.complete_login(work, login).await)?
             }
             None => {
                 self.0.stores.commit_with_audit(work, &[event]).await?;

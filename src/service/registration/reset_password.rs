@@ -15,7 +15,7 @@ use crate::accounts::PasswordUpdate;
 use crate::accounts::fields::{FieldErrors, password_policy_of};
 use crate::audit::{AccountAction, AccountEvent, Requester};
 use crate::login::parse_password;
-use crate::login::sequence::{LoginOutcome, SecondFactorInput, VerifiedLogin};
+use crate::login::sequence::{LoginOutcome, SecondFactorInput, VerifiedLogin, unless_hook_failed};
 use crate::organizations::lock_organizations_first;
 use crate::request::limits::LimitedAction;
 use crate::request::login_target::{LoginTarget, RequestedTokens, TenantClient};
@@ -226,8 +226,7 @@ impl RegistrationService {
             },
         };
         // No second factor was presented, so no failure was counted or audited.
-        let outcome = self.0.login.complete_login(work, login).await.map_err(|refusal| refusal.error)?;
-        Ok(Some(outcome))
+        unless_hook_failed(self.0.login.complete_login(work, login).await)
     }
 
     /// The client that a reset logs in to: the named one, else the one that asked for the link, if it still allows the login.

@@ -12,12 +12,13 @@
 //!
 //! `api_keys` starts and checks API keys. A user's key is a token family without refresh tokens.
 //!
-//! It may use `accounts`, `factors`, `delivery`, `tokens` and `access`. Must never check a first factor; `login/` does
+//! It may use `accounts`, `factors`, `hooks`, `delivery`, `tokens` and `access`. Must never check a first factor; `login/` does
 //! that.
 
 pub(crate) mod api_key_terms;
 pub(crate) mod api_keys;
 pub(crate) mod browser;
+pub(crate) mod hook_values;
 mod logout;
 mod new_token;
 pub(crate) mod presented_token;
@@ -36,6 +37,7 @@ pub use self::logout::LogoutTokens;
 pub use self::refresh::{AuthenticatedRefresh, RefreshRequest};
 pub use self::start::NewSession;
 use crate::base::{ServiceBase, deref_to_base};
+use crate::hooks::HookCaller;
 use crate::settings::AccountSettings;
 use crate::tokens::TokenIssuer;
 use crate::tokens::authenticator::Authenticator;
@@ -48,6 +50,8 @@ pub struct SessionParts {
     pub tokens: Arc<TokenIssuer>,
     /// Reads access tokens.
     pub authenticator: Authenticator,
+    /// Calls the hook for claims.
+    pub hooks: HookCaller,
     /// The lifetimes of browser sessions, and the scopes that need no consent.
     pub settings: Arc<AccountSettings>,
 }

@@ -14,7 +14,7 @@ use hellojohn_crypto::sealed_successor::open_successor;
 use hellojohn_crypto::secret::SecretString;
 use hellojohn_domain::accounts::user::User;
 use hellojohn_domain::oauth::consent::OFFLINE_SCOPE;
-use hellojohn_domain::organizations::OrganizationRef;
+use hellojohn_domain::organizations::{OrganizationId, OrganizationRef};
 use hellojohn_domain::roles::held_roles::HeldRoles;
 use hellojohn_domain::sessions::refresh_token::{
     CurrentToken, FamilyGrant, RefreshToken, RevocationReason, TokenFamily,
@@ -25,7 +25,9 @@ use uuid::Uuid;
 
 use crate::access::{AccessPoint, AccessRequest, AllowedGrant, FactSource, Grant, GrantWidening};
 use crate::audit::{AccountAction, AccountEvent, AuditEvent as _, AuditOutcome, Requester};
+use crate::hooks::{ClaimsRequest, ClaimsTrigger, HookValues};
 use crate::sessions::Sessions;
+use crate::sessions::hook_values::uses_hook;
 use crate::sessions::new_token::NewTokenTerms;
 use crate::sessions::presented_token::{
     KnownToken, TokenKeeping, TokenStanding, locator_of, takes_late_retries,
@@ -117,7 +119,11 @@ enum SuccessorSource {
 }
 
 /// How often a token is read. Another request can use it between reading and rotating. Only late retries do so repeatedly.
-const MAX_READS: usize = 3;
+/// It is also read again after a call of the hook for claims.
+const MAX_READS: usize = 4;
+
+/// What the hook for claims has supplied during this request, and for which organization.
+type SuppliedValues = Option<(Option<OrganizationId>, HookValues)>;
 
 impl Sessions {
     /// Exchanges a refresh token.
@@ -139,6 +145,7 @@ impl Sessions {
         let database = self.0.stores.checked_database(&entry.tenant).await?;
         let client = exchange.client_id.as_ref().and_then(|client_id| entry.clients.get(client_id));
         let with_roles = client.is_some_and(|client| self.expects_roles(AccessPoint::Refresh, entry, client));
+        let mut supplied = None;
         for _ in 0..MAX_READS {
             let found = database.find_presented_token(token.tenant(), locator_of(&token), with_roles).await;
             let TokenWithUser { presented, user, roles } =
@@ -158,18 +165,19 @@ impl Sessions {
                 roles: roles.as_ref(),
                 now,
             };
-            if let Some(tokens) = self.exchange_presented(&database, &case).await? {
+            if let Some(tokens) = self.exchange_presented(&database, &case, &mut supplied).await? {
                 return Ok(tokens);
             }
         }
         Err(Error::busy(Duration::from_secs(1)).context("other requests kept replacing the successor"))
     }
 
-    /// Exchanges the token as it was read; `None` if it was used or revoked meanwhile.
+    /// Exchanges the token as it was read; `None` if it was used or revoked meanwhile, or may have been while the hook was called.
     async fn exchange_presented(
         &self,
         database: &Database,
         case: &PresentedRefresh<'_>,
+        supplied: &mut SuppliedValues,
     ) -> Result<Option<TokenSet>> {
         let PresentedRefresh { exchange, view, entry, presented, now, .. } = *case;
         let event = case.audit_event();
@@ -193,18 +201,54 @@ impl Sessions {
             exchange.organization.as_ref().filter(|_| client.organizations != ClientOrganizations::Off);
         let grant = Grant::of_family(family, &scope);
         let grant = self.check_refresh_access(case, client, grant, requested_organization).await?;
+        check_switch(requested_organization, &grant)?;
+        let mut hook_values = None;
+        if uses_hook(entry, client, &grant) {
+            let is_repeat = matches!(source, SuccessorSource::Repeat(_));
+            hook_values = Box::pin(self.find_hook_values(case, client, &grant, is_repeat, supplied)).await?;
+            if hook_values.is_none() {
+                return Ok(None);
+            }
+        }
         if let Some(key) = &key {
             key.use_up(&self.0.stores, &entry.tenant).await?;
         }
-        check_switch(requested_organization, &grant)?;
         let switch = grant.organization().filter(|new| family.organization != Some(*new));
 
         // If the client gets a lost scope back later, this session does not.
         let terms = NewTokenTerms { view, entry, client, family, scope: grant.scope(), now };
         let (successor, change) = self.choose_successor(&terms, case.token, source)?;
-        let tokens = self.sign_tokens(case, client, family, grant, &successor).await?;
-        let session = RefreshedSession { entry, family, switch, event };
+        let tokens = self.sign_tokens(case, client, family, (grant, hook_values.clone()), &successor).await?;
+        let session = RefreshedSession { entry, family, switch, hook_values, event };
         Ok(self.store_refresh(database, &session, change).await?.then(|| tokens.counted()))
+    }
+
+    /// The values for the new tokens. `None` after a call of the hook: they are then in `supplied`, and the token must be read again.
+    async fn find_hook_values(
+        &self,
+        case: &PresentedRefresh<'_>,
+        client: &Client,
+        grant: &AllowedGrant,
+        is_repeat: bool,
+        supplied: &mut SuppliedValues,
+    ) -> Result<Option<HookValues>> {
+        let PresentedRefresh { requester, entry, presented, user, .. } = *case;
+        let (tenant, organization) = (&entry.tenant, grant.organization());
+        if let Some((_, values)) = supplied.as_ref().filter(|(asked_for, _)| *asked_for == organization) {
+            return Ok(Some(values.clone()));
+        }
+        // The overlap could end during a call, and the retry would then count as a reuse.
+        if is_repeat {
+            let mut work = self.0.stores.read(tenant).await?;
+            let stored = work.refresh_tokens().find_hook_values(presented.family.id, organization).await?;
+            if stored.is_some() {
+                return Ok(stored);
+            }
+        }
+        let request =
+            ClaimsRequest { requester, trigger: ClaimsTrigger::Refresh, tenant, client, user, grant };
+        *supplied = Some((organization, self.fetch_hook_values(request).await?));
+        Ok(None)
     }
 
     /// Asks the access policy what is left of the session's grant, in the requested organization if there is one.
@@ -270,7 +314,7 @@ impl Sessions {
         case: &PresentedRefresh<'_>,
         client: &Client,
         family: &TokenFamily,
-        mut grant: AllowedGrant,
+        (mut grant, hook_values): (AllowedGrant, Option<HookValues>),
         successor: &OpaqueToken,
     ) -> Result<TokenSet> {
         let PresentedRefresh { exchange, view, entry, user, roles, now, .. } = *case;
@@ -279,12 +323,13 @@ impl Sessions {
         let resources = redemption.map_or_default(|redemption| redemption.resources.as_slice());
         let allowed = &grant.for_token(entry, client, resources)?;
         let rights = RightsClaims::of(entry, client, allowed.scope());
-        let role_claims = match self.known_role_claims(entry, roles, &family.amr, &rights) {
+        let mut role_claims = match self.known_role_claims(entry, roles, &family.amr, &rights) {
             Some(claims) => claims,
             None => {
                 self.read_role_claims_alone(entry, (user.id, &family.amr, family.provenance), &rights).await?
             }
         };
+        role_claims.hook_values = hook_values.unwrap_or_default();
         let with_username = match user.username {
             Some(_) => None,
             None => Some(self.with_username_alone(entry, user).await?),

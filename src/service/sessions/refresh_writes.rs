@@ -4,12 +4,13 @@ use hellojohn_control::TenantEntry;
 use hellojohn_domain::events::NewEvent;
 use hellojohn_domain::organizations::OrganizationId;
 use hellojohn_domain::sessions::refresh_token::TokenFamily;
-use hellojohn_store::Database;
 use hellojohn_store::pg::sessions::refresh_renewal::TokenRenewal;
 use hellojohn_store::pg::sessions::refresh_rotation::{TokenReplacement, TokenRotation};
+use hellojohn_store::{Database, UnitOfWork};
 
 use crate::Result;
 use crate::audit::{AccountEvent, AuditEvent as _};
+use crate::hooks::HookValues;
 use crate::sessions::Sessions;
 
 /// What a refresh changes in its family.
@@ -28,7 +29,22 @@ pub(super) struct RefreshedSession<'a> {
     pub(super) family: &'a TokenFamily,
     /// The session's new organization, if the refresh switches it.
     pub(super) switch: Option<OrganizationId>,
+    /// What the hook for claims has supplied, if the tokens use it.
+    pub(super) hook_values: Option<HookValues>,
     pub(super) event: AccountEvent<'a>,
+}
+
+impl RefreshedSession<'_> {
+    /// Stores what the refresh changes beside the token.
+    async fn store_changes(&self, work: &mut UnitOfWork) -> Result<()> {
+        if let Some(organization) = self.switch {
+            work.refresh_tokens().switch_organization(self.family.id, organization).await?;
+        }
+        if let Some(values) = &self.hook_values {
+            work.refresh_tokens().store_hook_values(self.family.id, values).await?;
+        }
+        Ok(())
+    }
 }
 
 impl Sessions {
@@ -87,7 +103,7 @@ impl Sessions {
             is_audited: stores.is_audited(event),
         };
         let events = stores.events_of_audit(event, &rotation.event);
-        let is_rotated = if events.is_empty() && session.switch.is_none() {
+        let is_rotated = if events.is_empty() && session.switch.is_none() && session.hook_values.is_none() {
             database.rotate_refresh_token(rotation).await?
         } else {
             self.rotate_in_transaction(session, rotation, events).await?
@@ -109,9 +125,7 @@ impl Sessions {
             if !work.rotate_refresh_token(rotation).await? {
                 return Ok(false);
             }
-            if let Some(organization) = session.switch {
-                work.refresh_tokens().switch_organization(session.family.id, organization).await?;
-            }
+            session.store_changes(&mut work).await?;
             work.report_all(events);
             work.commit().await?;
             Ok(true)
@@ -131,9 +145,7 @@ impl Sessions {
             {
                 return Ok(false);
             }
-            if let Some(organization) = session.switch {
-                work.refresh_tokens().switch_organization(session.family.id, organization).await?;
-            }
+            session.store_changes(&mut work).await?;
             self.0.stores.commit_with_audit(work, &[session.event]).await?;
             Ok(true)
         })

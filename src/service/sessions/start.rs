@@ -1,5 +1,6 @@
 //! Starts the session of a login: a family of refresh tokens with its first tokens, or a browser session.
 
+use std::borrow::Cow;
 use std::net::IpAddr;
 
 use hellojohn_control::documents::{Client, ClientType, GrantType, Tenant};
@@ -13,15 +14,17 @@ use hellojohn_domain::oauth::consent::ACCOUNT_SCOPE;
 use hellojohn_domain::roles::held_roles::HeldRoles;
 use hellojohn_domain::runtime::rng;
 use hellojohn_domain::sessions::refresh_token::{
-    Authentication, FamilyGrant, FamilyId, KeptToken, TokenFamily,
+    Authentication, FamilyGrant, FamilyId, KeptToken, RevocationReason, TokenFamily,
 };
 use hellojohn_store::UnitOfWork;
 
 use crate::access::{AccessPoint, AccessRequest, AllowedGrant, Grant, GrantWidening};
 use crate::accounts::usernames::{AddressSource, give_usernames};
 use crate::audit::Requester;
+use crate::hooks::{ClaimsRequest, ClaimsTrigger, HookValues};
 use crate::request::login_target::{LoginTarget, RequestedTokens, TenantClient};
 use crate::request::presenter::SentDpop;
+use crate::sessions::hook_values::uses_hook;
 use crate::sessions::new_token::NewTokenTerms;
 use crate::sessions::{NewBrowserSession, Sessions};
 use crate::tokens::dpop::ProvenKey;
@@ -36,6 +39,13 @@ pub enum NewSession {
     Tokens(TokenSet),
     /// A cookie for a browser, and no tokens.
     Browser(NewBrowserSession),
+}
+
+/// A session whose unit of work is not committed yet. Pass it to [`Sessions::finish_session`] after the commit.
+pub(crate) enum StartedSession<'a> {
+    Ready(NewSession),
+    /// Its tokens are signed when the hook for claims has responded.
+    AwaitsHook(Box<UnissuedFamily<'a>>, Box<AllowedGrant>),
 }
 
 /// The parameters of a new token family.
@@ -53,18 +63,21 @@ pub(crate) struct NewTokenFamily {
     pub(crate) nonce: Option<String>,
     /// Whether the client receives the tokens. Forward auth and a trial redeem a code themselves, and have no DPoP key.
     pub(crate) is_for_client: bool,
+    /// What the hook for claims has supplied, if the tokens use it.
+    pub(crate) hook_values: Option<HookValues>,
 }
 
 /// A new token family, before its first tokens are signed.
-struct UnissuedFamily<'a> {
+pub(crate) struct UnissuedFamily<'a> {
     tenant_client: &'a TenantClient,
-    user: &'a User,
+    user: Cow<'a, User>,
     family: TokenFamily,
     token: Option<OpaqueToken>,
     kept: Option<KeptToken>,
     /// The grant of the first access token.
     allowed: AllowedGrant,
     rights: RightsClaims<'a>,
+    role_claims: RoleClaims,
     nonce: Option<String>,
     user_agent: Option<String>,
 }
@@ -151,20 +164,20 @@ impl Sessions {
     /// Starts a session. Takes effect when `work` is committed.
     ///
     /// Does not ask for the second factor. Logins must call `complete_login`, which does.
-    pub(crate) async fn start_session(
+    pub(crate) async fn start_session<'a>(
         &self,
         work: &mut UnitOfWork,
-        target: &LoginTarget,
-        user: &User,
+        target: &'a LoginTarget,
+        user: &'a User,
         requester: &Requester,
         mut grant: AllowedGrant,
         now: Timestamp,
-    ) -> Result<NewSession> {
+    ) -> Result<StartedSession<'a>> {
         let tenant_client = match target {
             LoginTarget::Tokens(tenant_client, _) => tenant_client,
             LoginTarget::Browser(browser) => {
                 let begun = self.start_browser_session(work, browser, user, requester, &grant, now);
-                return Ok(NewSession::Browser(begun.await?));
+                return Ok(StartedSession::Ready(NewSession::Browser(begun.await?)));
             }
         };
         let TenantClient { entry, client, .. } = tenant_client;
@@ -175,6 +188,7 @@ impl Sessions {
             && grant.audience().is_empty()
             && (client.client_type == ClientType::Public || !is_by_typed_password(&grant));
         let kind = if is_like_code { FamilyGrant::AuthorizationCode } else { FamilyGrant::Login };
+        let for_hook = uses_hook(entry, client, &grant).then(|| grant.clone());
         let opening = NewTokenFamily {
             kind: if target.is_password_grant() { FamilyGrant::Password } else { kind },
             grant,
@@ -183,11 +197,54 @@ impl Sessions {
             target: Vec::new(),
             nonce: None,
             is_for_client: true,
+            hook_values: None,
         };
-        let (family, tokens) =
-            self.start_token_family(work, tenant_client, user, opening, &requester.dpop, now).await?;
-        attach_provider_login(work, &entry.tenant, (user.id, &amr), (family, end)).await?;
-        Ok(NewSession::Tokens(tokens))
+        let new = self.store_token_family(work, tenant_client, user, opening, &requester.dpop, now).await?;
+        attach_provider_login(work, &entry.tenant, (user.id, &amr), (new.family.id, end)).await?;
+        Ok(match for_hook {
+            Some(grant) => StartedSession::AwaitsHook(new, Box::new(grant)),
+            None => StartedSession::Ready(NewSession::Tokens(self.issue_first_tokens(&new, now)?.counted())),
+        })
+    }
+
+    /// Calls the hook for claims if the session waits for it. After a failure the session is ended, because nobody has its tokens.
+    ///
+    /// # Errors
+    /// `claims_unavailable`; `login_required` if the session was ended meanwhile; `storage_unavailable`.
+    pub(crate) async fn finish_session(
+        &self,
+        requester: &Requester,
+        started: StartedSession<'_>,
+    ) -> Result<NewSession> {
+        let (mut new, grant) = match started {
+            StartedSession::Ready(session) => return Ok(session),
+            StartedSession::AwaitsHook(new, grant) => (new, grant),
+        };
+        Box::pin(async move {
+            let (TenantClient { entry, client, .. }, id) = (new.tenant_client, new.family.id);
+            let (tenant, trigger) = (&entry.tenant, ClaimsTrigger::Login);
+            let request =
+                ClaimsRequest { requester, trigger, tenant, client, user: &new.user, grant: &grant };
+            let values = self.fetch_hook_values(request).await;
+            let mut work = self.0.stores.begin(tenant).await?;
+            let is_live = match &values {
+                Ok(values) => work.refresh_tokens().store_hook_values(id, values).await?,
+                Err(_) => {
+                    work.refresh_tokens()
+                        .revoke_family(id, self.0.clock.now(), RevocationReason::Revoked)
+                        .await?
+                }
+            };
+            work.commit().await?;
+            new.role_claims.hook_values = values?;
+            if !is_live {
+                return Err(
+                    Error::new(Code::LoginRequired).detail("the new session was ended at once; log in again")
+                );
+            }
+            Ok(NewSession::Tokens(self.issue_first_tokens(&new, new.family.created_at)?.counted()))
+        })
+        .await
     }
 
     /// The scope that a client gets by a login for tokens, where no consent page is shown. A client that users type their
@@ -227,18 +284,32 @@ impl Sessions {
         dpop: &SentDpop,
         now: Timestamp,
     ) -> Result<(FamilyId, TokenSet)> {
+        let new = self.store_token_family(work, tenant_client, user, opening, dpop, now).await?;
+        Ok((new.family.id, self.issue_first_tokens(&new, now)?.counted()))
+    }
+
+    async fn store_token_family<'a>(
+        &self,
+        work: &mut UnitOfWork,
+        tenant_client: &'a TenantClient,
+        user: &'a User,
+        mut opening: NewTokenFamily,
+        dpop: &SentDpop,
+        now: Timestamp,
+    ) -> Result<Box<UnissuedFamily<'a>>> {
         let TenantClient { view, entry, client } = tenant_client;
-        let named = match user.username {
-            Some(_) => None,
-            None => Some(Box::pin(self.with_username(work, entry, user)).await?),
+        let user = match user.username {
+            Some(_) => Cow::Borrowed(user),
+            None => Cow::Owned(Box::pin(self.with_username(work, entry, user)).await?),
         };
-        let user = named.as_ref().unwrap_or(user);
+        let hook_values = opening.hook_values.take();
         let key =
             if opening.is_for_client { ProvenKey::of_client(dpop, view, entry, client, now)? } else { None };
         if let Some(key) = &key {
             Box::pin(key.use_up_in(work)).await?;
         }
-        let new = self.assemble_family(tenant_client, user, opening, key.map(|key| key.jkt), now)?;
+        let mut new =
+            Box::new(self.assemble_family(tenant_client, user, opening, key.map(|key| key.jkt), now)?);
         let hears_logout = client.backchannel_logout_uri.is_some();
         work.refresh_tokens().insert_family(
             &new.family,
@@ -246,14 +317,18 @@ impl Sessions {
             hears_logout,
             new.user_agent.as_deref(),
         )?;
-        let role_claims = self
-            .read_role_claims(work, entry, (user.id, &new.family.amr, new.family.provenance), &new.rights)
+        new.role_claims = self
+            .read_role_claims(work, entry, (new.user.id, &new.family.amr, new.family.provenance), &new.rights)
             .await?;
-        Ok((new.family.id, self.issue_first_tokens(&new, &role_claims, now)?.counted()))
+        if let Some(values) = hook_values {
+            Box::pin(work.refresh_tokens().store_hook_values(new.family.id, &values)).await?;
+            new.role_claims.hook_values = values;
+        }
+        Ok(new)
     }
 
     /// As [`Self::start_token_family`], for a caller that stores the family and its first refresh token itself. `None` if that
-    /// needs the database: for a username, a DPoP proof, or claims that these roles do not give.
+    /// needs the database: for a username, a DPoP proof, the hook for claims, or claims that these roles do not give.
     pub(crate) fn issue_unstored_family(
         &self,
         tenant_client: &TenantClient,
@@ -261,23 +336,23 @@ impl Sessions {
         opening: NewTokenFamily,
         now: Timestamp,
     ) -> Result<Option<(TokenFamily, Option<KeptToken>, TokenSet)>> {
-        if user.username.is_none() || tenant_client.client.require_dpop {
+        let TenantClient { entry, client, .. } = tenant_client;
+        if user.username.is_none() || client.require_dpop || uses_hook(entry, client, &opening.grant) {
             return Ok(None);
         }
-        let new = self.assemble_family(tenant_client, user, opening, None, now)?;
-        let Some(role_claims) =
-            self.known_role_claims(&tenant_client.entry, roles, &new.family.amr, &new.rights)
-        else {
+        let mut new = self.assemble_family(tenant_client, Cow::Borrowed(user), opening, None, now)?;
+        let Some(role_claims) = self.known_role_claims(entry, roles, &new.family.amr, &new.rights) else {
             return Ok(None);
         };
-        let tokens = self.issue_first_tokens(&new, &role_claims, now)?;
+        new.role_claims = role_claims;
+        let tokens = self.issue_first_tokens(&new, now)?;
         Ok(Some((new.family, new.kept, tokens)))
     }
 
     fn assemble_family<'a>(
         &self,
         tenant_client: &'a TenantClient,
-        user: &'a User,
+        user: Cow<'a, User>,
         opening: NewTokenFamily,
         dpop_jkt: Option<String>,
         now: Timestamp,
@@ -287,31 +362,38 @@ impl Sessions {
         let family = TokenFamily {
             browser_session,
             dpop_jkt,
-            ..self.new_family((entry, client), user, &grant, kind, now)
+            ..self.new_family((entry, client), &user, &grant, kind, now)
         };
         let terms = NewTokenTerms { view, entry, client, family: &family, scope: grant.scope(), now };
         let (token, kept) = may_refresh(client).then(|| self.make_first_token(&terms)).transpose()?.unzip();
         let allowed = grant.for_token(entry, client, &target)?;
         let rights = RightsClaims::of(entry, client, allowed.scope());
-        Ok(UnissuedFamily { tenant_client, user, family, token, kept, allowed, rights, nonce, user_agent })
+        let role_claims = RoleClaims::default();
+        Ok(UnissuedFamily {
+            tenant_client,
+            user,
+            family,
+            token,
+            kept,
+            allowed,
+            rights,
+            role_claims,
+            nonce,
+            user_agent,
+        })
     }
 
-    fn issue_first_tokens(
-        &self,
-        new: &UnissuedFamily<'_>,
-        role_claims: &RoleClaims,
-        now: Timestamp,
-    ) -> Result<TokenSet> {
+    fn issue_first_tokens(&self, new: &UnissuedFamily<'_>, now: Timestamp) -> Result<TokenSet> {
         let TenantClient { view, entry, client } = new.tenant_client;
         let grant = AuthorizedGrant {
             view,
             entry,
             client,
-            user: new.user,
+            user: &new.user,
             family: &new.family,
             allowed: &new.allowed,
             rights: &new.rights,
-            role_claims,
+            role_claims: &new.role_claims,
             nonce: new.nonce.as_deref(),
         };
         let refresh = new.token.as_ref().map(|token| SecretString::from(token.expose()));

@@ -17,6 +17,7 @@ pub mod authenticator;
 pub mod break_glass;
 pub mod dpop;
 pub(super) mod exchanged;
+mod hook_claims;
 mod id_token;
 mod keycloak_claims;
 mod logout_token;
@@ -161,6 +162,8 @@ pub struct RoleClaims {
     pub organization: Option<OrganizationClaims>,
     /// The organizations that the login opens, if a scope asks for them.
     pub(crate) listed_organizations: Vec<ListedOrganization>,
+    /// What the hook for claims has supplied.
+    pub(crate) hook_values: Map<String, Value>,
 }
 
 impl RoleClaims {

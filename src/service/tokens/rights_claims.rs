@@ -113,6 +113,14 @@ impl<'a> RightsClaims<'a> {
         self.claims.values().any(|claim| depends_on_roles(claim.source))
     }
 
+    /// The names of the claims that the hook fills, with the names of their values.
+    pub(crate) fn of_hook(&self) -> impl Iterator<Item = (&'a str, &'a str)> {
+        self.claims.iter().filter_map(|(claim, SourcedClaim { source, .. })| match source {
+            ClaimSource::Hook(name) => Some((*claim, name.as_str())),
+            _ => None,
+        })
+    }
+
     /// The name and the source of each claim that the access token has, or else of those that userinfo has.
     pub(super) fn into_sources(self, is_for_api: bool) -> Vec<(&'a str, &'a ClaimSource)> {
         let claims = self.claims.into_iter().filter(|(_, claim)| is_for_api || !claim.only_for_apis);

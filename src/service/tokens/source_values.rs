@@ -30,6 +30,7 @@ pub(super) fn source_value(
         ClaimSource::Organization(field) => rights.organization.as_ref().map(|claims| claims.value(*field)),
         ClaimSource::OrganizationDisplayName => Some(json!(stored_organization(rights)?.name)),
         ClaimSource::OrganizationCustom(name) => custom_value(stored_organization(rights)?, name),
+        ClaimSource::Hook(name) => rights.hook_values.get(name).filter(|value| !value.is_null()).cloned(),
         ClaimSource::Keycloak(claim) => {
             keycloak_claim(*claim, &rights.roles, stored_organization(rights), &client.client_id)
         }

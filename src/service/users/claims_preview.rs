@@ -1,4 +1,4 @@
-//! Shows what an application would receive about a user. It signs and stores nothing.
+//! Shows what an application would receive about a user. It signs and stores nothing, but it calls the hook for claims.
 
 use hellojohn_api::operations::rbac::{ClaimsPreview, ClaimsPreviewQuery};
 use hellojohn_control::documents::Client;
@@ -15,9 +15,11 @@ use super::client_access::refusal_of_all;
 use crate::access::{AccessPoint, AccessRefusal, AccessRequest, AllowedGrant, FactSource, Grant};
 use crate::accounts::lookup::find_user;
 use crate::audit::Administrator;
+use crate::hooks::{ClaimsRequest, ClaimsTrigger, apply_failure_rule};
 use crate::oauth::scope::{check_scope, parse_known_scope};
 use crate::oauth::site_headers;
 use crate::saml::attributes::{SamlUser, is_unconfirmed};
+use crate::sessions::hook_values::uses_hook;
 use crate::sessions::role_claims::read_session_rights;
 use crate::tokens::AuthorizedGrant;
 use crate::tokens::organization_list::read_listed_organizations;
@@ -62,9 +64,26 @@ impl UserService {
                 Box::pin(read_listed_organizations(&mut work, entry, (id, amr, allowed.provenance())))
                     .await?;
         }
-        let roles = &roles.with_organization_of(&allowed);
+        drop(work);
         let login_method = Some(method.name().to_owned());
         let mut preview = ClaimsPreview { allowed: true, login_method, ..ClaimsPreview::default() };
+        if uses_hook(entry, client, &allowed) {
+            let (requester, trigger, tenant) = (&by.requester, ClaimsTrigger::Preview, &entry.tenant);
+            let request = ClaimsRequest { requester, trigger, tenant, client, user, grant: &allowed };
+            match Box::pin(self.0.login.sessions().hooks().call_for_values(request)).await {
+                Ok(values) => {
+                    roles.hook_values.clone_from(&values);
+                    preview.hook_values = Some(values);
+                }
+                Err(why) => match apply_failure_rule(tenant, &why) {
+                    Ok(_) => preview.hook_failure = Some(why),
+                    Err(error) => {
+                        return Ok(ClaimsPreview { hook_failure: Some(why), ..refused_with(&error) });
+                    }
+                },
+            }
+        }
+        let roles = &roles.with_organization_of(&allowed);
         if let Some(settings) = &client.saml {
             let described = SamlUser { client, settings, user, rights: roles, amr };
             let attributes = described.attributes().into_iter();

@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 use super::claim_json::parse_claim_json;
 use super::declaration::schema::{SchemaSide, Schemas};
 use super::declaration::value::{MemberValue, replaced_as_a_whole};
-use crate::format::{ACCESS_FORMAT, APPLICATIONS_FORMAT, CLAIMS_FORMAT, PRODUCTS_FORMAT};
+use crate::format::{ACCESS_FORMAT, APPLICATIONS_FORMAT, CLAIMS_FORMAT, CLAIMS_HOOK_FORMAT, PRODUCTS_FORMAT};
 use crate::limits;
 use crate::validate::DocumentErrors;
 
@@ -42,6 +42,8 @@ pub enum ClaimSource {
     OrganizationDisplayName,
     /// The value of this name in that organization's `custom`.
     OrganizationCustom(String),
+    /// The value of this name in the response of the hook for claims.
+    Hook(String),
 }
 
 /// What a claim can tell about a user's organization.
@@ -176,7 +178,7 @@ impl KeycloakClaim {
 #[error(
     "a claim comes from `roles`, `groups`, `permissions` or `custom.NAME`, where NAME is an attribute of the user; from `id`, \
      `email`, `email_verified`, `username`, `name`, `given_name` or `family_name`; from `org_id`, `org_name`, \
-     `org_roles`, `org_permissions`, `org_display_name` or `org_custom.NAME`; or from `text:TEXT`, \
+     `org_roles`, `org_permissions`, `org_display_name` or `org_custom.NAME`; from `hook.NAME`; or from `text:TEXT`, \
      `json:JSON` or `by_role:ROLE=TEXT,ROLE=TEXT`"
 )]
 pub struct UnknownClaimSource;
@@ -187,6 +189,7 @@ const PERMISSIONS: &str = "permissions";
 const CUSTOM: &str = "custom.";
 const ORGANIZATION_DISPLAY_NAME: &str = "org_display_name";
 const ORGANIZATION_CUSTOM: &str = "org_custom.";
+const HOOK: &str = "hook.";
 const TEXT: &str = "text:";
 const JSON: &str = "json:";
 const BY_ROLE: &str = "by_role:";
@@ -255,6 +258,19 @@ const STANDARD_CLAIMS: [&str; 19] = [
     "updated_at",
 ];
 
+/// Claims by which applications know groups, roles and organizations. A hook must not give a right that the access decision has not.
+const RIGHTS_CLAIMS: [&str; 9] = [
+    GROUPS,
+    "realm_access",
+    "resource_access",
+    "org_id",
+    "org_name",
+    "org_roles",
+    "org_permissions",
+    "organization",
+    "organizations",
+];
+
 /// Beginning of the claims that hellojohn itself reads.
 const OWN_CLAIMS: &str = "urn:hellojohn:";
 
@@ -285,7 +301,8 @@ impl ClaimSource {
             | Self::Organization(_)
             | Self::OrganizationDisplayName
             | Self::OrganizationCustom(_)
-            | Self::User(_) => None,
+            | Self::User(_)
+            | Self::Hook(_) => None,
         }
     }
 
@@ -336,6 +353,9 @@ impl ClaimSource {
                 if let Some(name) = text.strip_prefix(ORGANIZATION_CUSTOM) {
                     return parse_custom_name(name).map(Self::OrganizationCustom);
                 }
+                if let Some(name) = text.strip_prefix(HOOK) {
+                    return parse_custom_name(name).map(Self::Hook);
+                }
                 Self::parse_value(text).ok_or(UnknownClaimSource)
             }
         }
@@ -367,6 +387,7 @@ impl From<ClaimSource> for String {
             ClaimSource::Organization(field) => field.claim().to_owned(),
             ClaimSource::OrganizationDisplayName => ORGANIZATION_DISPLAY_NAME.to_owned(),
             ClaimSource::OrganizationCustom(name) => format!("{ORGANIZATION_CUSTOM}{name}"),
+            ClaimSource::Hook(name) => format!("{HOOK}{name}"),
             ClaimSource::Text(text) => format!("{TEXT}{text}"),
             ClaimSource::Json(json) => format!("{JSON}{json}"),
             ClaimSource::ByRole(pairs) => {
@@ -389,6 +410,7 @@ impl MemberValue for ClaimSource {
             | Self::Keycloak(KeycloakClaim::Organization | KeycloakClaim::OrganizationWithId) => {
                 PRODUCTS_FORMAT
             }
+            Self::Hook(_) => CLAIMS_HOOK_FORMAT,
             Self::Groups | Self::Keycloak(_) => ACCESS_FORMAT,
             Self::User(_) | Self::Text(_) | Self::Json(_) | Self::ByRole(_) | Self::Organization(_) => {
                 CLAIMS_FORMAT
@@ -399,7 +421,7 @@ impl MemberValue for ClaimSource {
     fn check(&self, (): (), _: &str, _: &mut DocumentErrors) {}
 
     fn schema((): (), _: SchemaSide, _: &mut Schemas) -> Value {
-        let pattern = r"^(roles|groups|permissions|keycloak\.(realm_access|resource_access|realm_roles|client_roles|group_paths|group_names|organization|organization_with_id)|custom\..+|id|email|email_verified|username|name|given_name|family_name|org_(id|name|roles|permissions|display_name|custom\..+)|text:.*|json:.+|by_role:.+)$";
+        let pattern = r"^(roles|groups|permissions|keycloak\.(realm_access|resource_access|realm_roles|client_roles|group_paths|group_names|organization|organization_with_id)|custom\..+|id|email|email_verified|username|name|given_name|family_name|org_(id|name|roles|permissions|display_name|custom\..+)|hook\..+|text:.*|json:.+|by_role:.+)$";
         json!({"type": "string", "pattern": pattern, "example": "roles"})
     }
 }
@@ -432,7 +454,26 @@ pub(super) fn check_claims(
             errors.add(field, "reserved_claim", "has a fixed meaning; choose another claim");
         } else if [ROLES, PERMISSIONS].contains(&lower.as_str()) && may_be_no_list {
             errors.add(field, "reserved_claim", "is a list of names; it can tell only roles or permissions");
+        } else if matches!(source, ClaimSource::Hook(_)) && is_reserved(&RIGHTS_CLAIMS) {
+            errors.add(
+                field,
+                "reserved_claim",
+                "is for rights, which a hook cannot give; choose another claim",
+            );
         }
+    }
+}
+
+/// For the places that a user's tokens do not reach, because only those call the hook.
+pub(super) fn refuse_hook_sources<'a>(
+    sources: impl IntoIterator<Item = (&'a String, &'a ClaimSource)>,
+    field: &str,
+    errors: &mut DocumentErrors,
+) {
+    for (name, _) in sources.into_iter().filter(|(_, source)| matches!(source, ClaimSource::Hook(_))) {
+        let message =
+            "the hook for claims serves only the tokens of users; choose another source, such as custom.NAME";
+        errors.add(format!("{field}.{name}"), "invalid_value", message);
     }
 }
 
@@ -451,7 +492,7 @@ mod tests {
     proptest! {
         #[test]
         fn what_is_parsed_is_written_as_it_was(
-            text in prop_oneof!["\\PC{0,12}", "(org_)?custom\\.?\\PC{0,220}", "(org_)?(roles|permissions)\\.?", "(text|json):\\PC{0,4}"],
+            text in prop_oneof!["\\PC{0,12}", "(custom|org_custom|hook)\\.?\\PC{0,220}", "(org_)?(roles|permissions)\\.?", "(text|json):\\PC{0,4}"],
         ) {
             if let Ok(source) = ClaimSource::parse(&text) {
                 prop_assert_eq!(String::from(source), text);
@@ -500,6 +541,18 @@ mod tests {
         assert_eq!(codes("email", ClaimSource::Text("ceo@acme.example".to_owned())), ["reserved_claim"]);
         assert_eq!(codes("roles", ClaimSource::Organization(OrganizationField::Roles)), ["reserved_claim"]);
         assert_eq!(codes("roles", ClaimSource::Json("[]".to_owned())), ["reserved_claim"]);
+    }
+
+    #[test]
+    fn a_hook_fills_no_claim_that_gives_a_right() {
+        let hook = ClaimSource::parse("hook.plan").unwrap();
+        assert_eq!(ClaimSource::patch_format(&hook), CLAIMS_HOOK_FORMAT);
+        assert!(codes("plan", hook.clone()).is_empty());
+        for claim in
+            ["scope", "aud", "act", "roles", "permissions", "Groups", "org_roles", "urn:hellojohn:sys"]
+        {
+            assert_eq!(codes(claim, hook.clone()), ["reserved_claim"], "{claim}");
+        }
     }
 
     #[test]

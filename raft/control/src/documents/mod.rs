@@ -62,7 +62,9 @@ pub use declaration::schema::{MemberSchemas, SchemaSide, Schemas};
 pub use declaration::value::{MemberValue, ShowMembers, ShownObject, TextRule};
 pub use events::EventSettings;
 pub use groups::{ClientAccess, ClientAccessPatch, Group, GroupPatch, RenamedGroup};
-pub use hooks::{HookFailureRule, HookKind, PasswordHook, RegistrationHook, TenantHooks};
+pub use hooks::{
+    ClaimsFailureRule, ClaimsHook, HookFailureRule, HookKind, PasswordHook, RegistrationHook, TenantHooks,
+};
 pub use logins::passkey_origins::PasskeyOrigin;
 pub use logins::{LoginRules, PasskeySettings, PasskeySettingsPatch, SmsKind, SmsSettings};
 pub use mail::{SmtpOAuth, SmtpOAuthPatch, SmtpPatch, SmtpTls, TenantSmtp};

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
+use super::claim_source::refuse_hook_sources;
 use super::declaration::declare::object;
 use super::declaration::value::{TextRule, choices};
 use super::{SamlSource, SecretField};
@@ -210,5 +211,10 @@ impl SamlApplication {
         if self.attributes.values().any(|value| *value == SamlSource::Transient) {
             errors.add("saml.attributes", "invalid_value", "transient is for name_id only");
         }
+        let claims = self.attributes.iter().filter_map(|(name, source)| match source {
+            SamlSource::Claim(claim) => Some((name, claim)),
+            SamlSource::Amr | SamlSource::Transient => None,
+        });
+        refuse_hook_sources(claims, "saml.attributes", errors);
     }
 }

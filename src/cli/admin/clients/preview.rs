@@ -50,6 +50,7 @@ fn describe(preview: &ClaimsPreview) -> String {
         ("reason", cell(&preview.detail)),
         ("login method", cell(&preview.login_method)),
         ("NameID", cell(&preview.saml_name_id)),
+        ("hook failure", cell(&preview.hook_failure)),
     ]);
     for (title, part) in [
         ("access token", json!(preview.access_token)),
@@ -57,6 +58,7 @@ fn describe(preview: &ClaimsPreview) -> String {
         ("userinfo", json!(preview.userinfo)),
         ("SAML attributes", json!(preview.saml_attributes)),
         ("headers", json!(preview.headers)),
+        ("values of the hook", json!(preview.hook_values)),
     ] {
         let Some(values) = part.as_object() else { continue };
         // As JSON, so that a text differs from a list, and an empty value is seen.

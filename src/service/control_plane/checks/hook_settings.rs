@@ -14,6 +14,7 @@ pub(super) fn check_hook_secrets(settings: &SettingsPatch<SecretString>) -> Resu
     let secrets = [
         (HookKind::Registration, hooks.registration.as_set().and_then(|hook| hook.secret.as_set())),
         (HookKind::Password, hooks.password.as_set().and_then(|hook| hook.secret.as_set())),
+        (HookKind::Claims, hooks.claims.as_set().and_then(|hook| hook.secret.as_set())),
     ];
     for (kind, secret) in secrets {
         if secret.is_some_and(|secret| WebhookSigner::new(secret).is_none()) {

@@ -48,6 +48,10 @@ pub(crate) fn cleaned(mut input: TenantInput) -> TenantInput {
             text(&mut hook.url);
             secret(&mut hook.secret);
         }
+        if let Patch::Set(hook) = &mut hooks.claims {
+            text(&mut hook.url);
+            secret(&mut hook.secret);
+        }
     }
     if let Patch::Set(targets) = &mut settings.provisioning {
         for target in targets.values_mut() {

@@ -11,7 +11,7 @@ use hellojohn_control::documents::client::DEVICE_GRANT;
 use hellojohn_control::documents::{Client, GrantType, RedirectKind};
 use hellojohn_crypto::opaque_token::{OpaqueToken, TokenKind};
 use hellojohn_crypto::pkce::CodeChallenge;
-use hellojohn_domain::accounts::user::UserId;
+use hellojohn_domain::accounts::user::{User, UserId};
 use hellojohn_domain::oauth::authorization_code::{AuthorizationCode, AuthorizingSession, Redemption};
 use hellojohn_domain::sessions::refresh_token::{FamilyGrant, FamilyId, RevocationReason, TokenHash};
 use hellojohn_store::UnitOfWork;
@@ -22,10 +22,12 @@ use crate::access::{
     AccessPoint, AccessRequest, AllowedGrant, FactSource, Grant, GrantWidening, check_status,
 };
 use crate::audit::{AccountAction, AccountEvent, AuditOutcome, Requester};
+use crate::hooks::{ClaimsRequest, ClaimsTrigger, HookValues};
 use crate::oauth::authorize::request::{may_not_use, missing_parameter};
 use crate::oauth::{OAuthService, Params};
 use crate::request::login_target::TenantClient;
 use crate::request::presenter::SentDpop;
+use crate::sessions::hook_values::uses_hook;
 use crate::sessions::start::NewTokenFamily;
 use crate::tokens::TokenSet;
 use crate::tokens::dpop::ProvenKey;
@@ -54,6 +56,7 @@ impl CodeGrant {
             target: params.resources_of(client).map(str::to_owned).collect(),
             nonce: code.nonce.clone(),
             is_for_client: redemption == CodeRedemption::Real,
+            hook_values: None,
         }
     }
 }
@@ -67,6 +70,13 @@ pub(crate) enum CodeRedemption {
     Site,
     /// An administrator who wants to see the tokens. Their session is not stored.
     Trial,
+}
+
+/// How far one transaction has got with a valid code.
+enum RedemptionStep {
+    Issued(TokenSet),
+    /// Nothing was written, because the tokens need the values of the hook for claims.
+    AwaitsHook(Box<(User, AllowedGrant)>),
 }
 
 impl OAuthService {
@@ -120,6 +130,29 @@ impl OAuthService {
         hash: TokenHash,
         redemption: CodeRedemption,
     ) -> Result<TokenSet> {
+        let (TenantClient { entry, client, .. }, mut values) = (tenant_client, None);
+        // The second attempt has the values, and so is the last.
+        loop {
+            let attempt =
+                self.try_redeem_code(requester, tenant_client, params, (hash, redemption), values.take());
+            let (user, grant) = match Box::pin(attempt).await? {
+                RedemptionStep::Issued(set) => return Ok(set),
+                RedemptionStep::AwaitsHook(decided) => *decided,
+            };
+            let (tenant, trigger) = (&entry.tenant, ClaimsTrigger::Code);
+            let request = ClaimsRequest { requester, trigger, tenant, client, user: &user, grant: &grant };
+            values = Some(self.0.sessions.fetch_hook_values(request).await?);
+        }
+    }
+
+    async fn try_redeem_code(
+        &self,
+        requester: &Requester,
+        tenant_client: &TenantClient,
+        params: &Params,
+        (hash, redemption): (TokenHash, CodeRedemption),
+        hook_values: Option<HookValues>,
+    ) -> Result<RedemptionStep> {
         let TenantClient { entry, client, .. } = tenant_client;
         let mut work = self.0.stores.begin(&entry.tenant).await?;
         work.read_roles_with_lock(client.access.is_some());
@@ -146,7 +179,15 @@ impl OAuthService {
                     return Err(invalid_code(why));
                 }
             };
-        let opening = standing.into_family(code, client, params, redemption);
+        if hook_values.is_none()
+            && redemption != CodeRedemption::Site
+            && uses_hook(entry, client, &standing.grant)
+        {
+            work.rollback();
+            return Ok(RedemptionStep::AwaitsHook(Box::new((user.clone(), standing.grant))));
+        }
+        let opening =
+            NewTokenFamily { hook_values, ..standing.into_family(code, client, params, redemption) };
         let (family, set) = self
             .0
             .sessions
@@ -154,12 +195,12 @@ impl OAuthService {
             .await?;
         if redemption == CodeRedemption::Trial {
             work.rollback();
-            return Ok(set);
+            return Ok(RedemptionStep::Issued(set));
         }
         work.authorization_codes().use_up(&hash, Some(family), now)?;
         let event = AccountEvent { target: Some(family.0), ..event };
         self.0.stores.commit_with_audit(work, &[event]).await?;
-        Ok(set)
+        Ok(RedemptionStep::Issued(set))
     }
 
     /// Revokes the tokens that the first redemption issued.

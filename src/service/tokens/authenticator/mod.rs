@@ -15,7 +15,7 @@ use std::sync::Arc;
 use arc_swap::ArcSwapOption;
 use futures::future::{BoxFuture, FutureExt as _};
 use hellojohn_cluster::ControlPlane;
-use hellojohn_control::documents::Client;
+use hellojohn_control::documents::{Client, HookKind};
 use hellojohn_control::{KeyRing, Slug, TenantEntry, Timestamp, View};
 use hellojohn_crypto::jwt::{AccessClaims, ExpectedClaims, TokenError, UnverifiedToken, keys_of};
 use hellojohn_crypto::paseto::{UnverifiedPaseto, is_paseto};
@@ -29,6 +29,7 @@ use hellojohn_domain::sessions::refresh_token::FamilyId;
 use hellojohn_store::pg::tokens::status::{ClaimedSession, TokenStatus};
 use serde_json::{Map, Value};
 
+use super::hook_claims::renew_hook_claims;
 use super::losable_claims::LosableClaims;
 use super::organization_keys::check_machine_token;
 use super::paseto::verifies_paseto;
@@ -208,14 +209,14 @@ impl Authenticator {
             AccessRefusal::NoAdministrator => Error::new(Code::Forbidden).context(refusal.explanation()),
             _ => invalid_token(refusal.explanation()),
         };
-        let TokenUser { tenant, user, session, token_id: jti, .. } = token_user_in(claims)?;
+        let TokenUser { tenant, user, session: family, token_id: jti, .. } = token_user_in(claims)?;
         // Before the look-up, because the database of a suspended tenant may be gone.
         check_tenant(&entry.tenant).map_err(refused)?;
         let holder: Option<&Client> = entry.clients.get(claims.client_id.as_str()).map(AsRef::as_ref);
         let losable = LosableClaims::of(entry, claims, point);
         let with_roles = may_depend_on_roles(point, entry, holder, &claims.aud)
             || losable.as_ref().is_some_and(LosableClaims::need_roles);
-        let claimed = ClaimedSession { tenant, jti, session, user };
+        let claimed = ClaimedSession { tenant, jti, session: family, user };
         let status = self.stores.token_status_and_roles(&entry.tenant, claimed, with_roles).await?;
         let (TokenStatus { denied, session, user }, roles) =
             status.ok_or_else(|| invalid_token("the account is gone"))?;
@@ -243,6 +244,13 @@ impl Authenticator {
             losable.narrow_for_user(&self.stores, &mut claims.rights, roles.as_ref(), &grant).await?;
         }
         renew_organization_claims(&mut claims.rights, client, grant.organization_claims());
+        if matches!(point, AccessPoint::Introspection | AccessPoint::Userinfo)
+            && !is_exchanged
+            && entry.tenant.settings.hook(HookKind::Claims).is_some()
+        {
+            Box::pin(renew_hook_claims(&self.stores, (entry, client), (family, &grant), &mut claims.rights))
+                .await?;
+        }
         let own = if point == AccessPoint::AccountApi {
             PrincipalGrant::new(Grant::clone(&grant))
         } else {

@@ -17,7 +17,7 @@ use uuid::Uuid;
 
 use self::proxy::ClientProxy;
 use self::workloads::Workload;
-use super::claim_source::check_claims;
+use super::claim_source::{check_claims, refuse_hook_sources};
 use super::declaration::declare::document;
 use super::declaration::value::{TextRule, choices};
 use super::organizations::ClientOrganizations;
@@ -551,6 +551,7 @@ impl Client {
     fn check_token_contents(&self, errors: &mut DocumentErrors) {
         check_claims(&self.claims, "claims", errors);
         check_claims(&self.service_claims, "service_claims", errors);
+        refuse_hook_sources(&self.service_claims, "service_claims", errors);
         for (index, scope) in self.default_scopes.iter().enumerate() {
             if !self.scopes.contains(scope) {
                 errors.add(

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
+use crate::documents::claim_source::refuse_hook_sources;
 use crate::documents::declaration::declare::object;
 use crate::documents::declaration::value::{TextRule, choices};
 use crate::documents::{ClaimSource, SecretField};
@@ -101,6 +102,7 @@ impl ProvisioningTarget {
             errors.add(format!("{field}.url"), "invalid_url", "must not have a query");
         }
         self.check_credentials(&field, errors);
+        refuse_hook_sources(&self.attributes, &format!("{field}.attributes"), errors);
         let known =
             [CORE_ATTRIBUTES.as_slice(), NAME_PARTS.as_slice(), Self::ENTERPRISE_ATTRIBUTES.as_slice()]
                 .concat();

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::documents::ClaimSource;
+use crate::documents::claim_source::refuse_hook_sources;
 use crate::documents::declaration::declare::object;
 use crate::documents::declaration::value::TextRule;
 use crate::format::CLAIMS_FORMAT;
@@ -109,6 +110,7 @@ impl ClientProxy {
                 errors.web_url(&field, origin);
             }
         }
+        refuse_hook_sources(&self.headers, "proxy.headers", errors);
         let mut seen = BTreeSet::new();
         for name in self.headers.keys() {
             let (field, lower) = (format!("proxy.headers.{name}"), name.to_ascii_lowercase());
