@@ -189,6 +189,8 @@ codes! {
     ChallengeRequired = "challenge_required", 3016, 403, 400 "invalid_request", "A challenge must be solved first";
     /// Turnstile has not responded, or has refused the tenant's secret key.
     ChallengeUnavailable = "challenge_unavailable", 3017, 502, 502 "temporarily_unavailable", "The challenge cannot be checked at the moment";
+    /// The application or an organization of the user does not allow impersonation, or the user is an administrator.
+    ImpersonationRefused = "impersonation_refused", 3091, 403, 400 "access_denied", "The user cannot be impersonated";
     /// The client lets users in only once they have confirmed their address. Only told after the right password.
     EmailUnverified = "email_unverified", 3012, 403, 400 "interaction_required", "The e-mail address must be confirmed first";
     /// The login method opens only one organization, because that organization's source has verified it. The user can log in

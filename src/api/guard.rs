@@ -43,6 +43,7 @@ impl Auth {
     pub const FIND_USERS: Self = Self::TenantAdmin(AdminTask::FindUsers);
     pub const HELP_USERS: Self = Self::TenantAdmin(AdminTask::HelpUsers);
     pub const MANAGE_USERS: Self = Self::TenantAdmin(AdminTask::ManageUsers);
+    pub const IMPERSONATE: Self = Self::TenantAdmin(AdminTask::Impersonate);
     pub const READ_EVENTS: Self = Self::TenantAdmin(AdminTask::ReadEvents);
     pub const READ: Self = Self::TenantAdmin(AdminTask::Read);
     pub const MANAGE: Self = Self::TenantAdmin(AdminTask::Manage);
@@ -115,6 +116,8 @@ pub enum AdminTask {
     HelpUsers,
     /// Create, change, import, export and delete accounts and organizations, with their roles and members.
     ManageUsers,
+    /// Start and end impersonations. An administrator has it to manage the impersonators, and needs their role to be one.
+    Impersonate,
     /// Read the tenant's stream of events.
     ReadEvents,
     /// Read settings, clients, scopes, keys and security events.
@@ -131,6 +134,7 @@ impl AdminTask {
                 Self::FindUsers,
                 Self::HelpUsers,
                 Self::ManageUsers,
+                Self::Impersonate,
                 Self::ReadEvents,
                 Self::Read,
                 Self::Manage,
@@ -138,6 +142,7 @@ impl AdminTask {
             TenantRole::Users => &[Self::FindUsers, Self::HelpUsers, Self::ManageUsers, Self::ReadEvents],
             TenantRole::Support => &[Self::FindUsers, Self::HelpUsers],
             TenantRole::Auditor => &[Self::FindUsers, Self::ReadEvents, Self::Read],
+            TenantRole::Impersonator => &[Self::FindUsers, Self::Impersonate],
         }
     }
 
@@ -145,10 +150,11 @@ impl AdminTask {
     pub fn refusal(self) -> &'static str {
         match self {
             Self::FindUsers => {
-                "this needs one of the roles sys:tenant-admin, sys:tenant-users, sys:tenant-support and sys:tenant-auditor"
+                "this needs one of the roles sys:tenant-admin, sys:tenant-users, sys:tenant-support, sys:tenant-auditor and sys:tenant-impersonator"
             }
             Self::HelpUsers => "this needs the role sys:tenant-admin, sys:tenant-users or sys:tenant-support",
             Self::ManageUsers => "this needs the role sys:tenant-admin or sys:tenant-users",
+            Self::Impersonate => "this needs the role sys:tenant-impersonator",
             Self::ReadEvents => {
                 "this needs the role sys:tenant-admin, sys:tenant-users or sys:tenant-auditor"
             }

@@ -208,6 +208,9 @@ pub struct EditOrganizationArgs {
     /// Whether its owners can set up SSO, if the tenant's selfServiceSso is chosen
     #[arg(long, value_name = "BOOL")]
     self_service_sso: Option<bool>,
+    /// Whether support can impersonate its members
+    #[arg(long, value_name = "BOOL")]
+    allow_impersonation: Option<bool>,
     /// File with a JSON object to merge into the organization, or - for standard input. Other options override it
     #[arg(long, value_name = "JSON")]
     file: Option<PathBuf>,
@@ -468,6 +471,9 @@ impl EditOrganizationArgs {
         if let Some(url) = &self.logo_url {
             patch.logo_url = if url.is_empty() { Patch::Clear } else { Patch::Set(url.clone()) };
         }
+        if let Some(is_allowed) = self.allow_impersonation {
+            patch.allow_impersonation = Patch::Set(is_allowed);
+        }
         if let Some(is_allowed) = self.self_service_sso {
             patch.self_service_sso = Patch::Set(is_allowed);
         }
@@ -515,6 +521,7 @@ fn show(answer: &ApiAnswer<OrganizationBody>, context: &mut CommandContext<'_>) 
         custom,
         self_service_sso,
         max_members,
+        allow_impersonation,
         logo_url,
         created_at,
         ..
@@ -529,6 +536,7 @@ fn show(answer: &ApiAnswer<OrganizationBody>, context: &mut CommandContext<'_>) 
             ("custom", cell(&custom)),
             ("self-service SSO", cell(&self_service_sso)),
             ("most members", cell(&max_members)),
+            ("impersonation", cell(&allow_impersonation)),
             ("logo", cell(&logo_url)),
             ("created", cell(&created_at)),
         ])

@@ -196,6 +196,7 @@ pub fn surface() -> Surface<ConsoleState> {
         .form("/tenants/{slug}/people", users::list::list)
         .form("/tenants/{slug}/people/{id}", users::user_page::show)
         .form("/tenants/{slug}/people/{id}/expiry", users::role_expiry::edit)
+        .form("/tenants/{slug}/people/{id}/impersonate", users::impersonate::show)
         .page(Get, "/tenants/{slug}/people/{id}/receipt", Administrator, users::receipt::show)
         .page(Get, "/tenants/{slug}/people/{id}/data", Administrator, users::data_export::download)
         .form("/tenants/{slug}/invite", users::invite::invite)

@@ -46,6 +46,8 @@ pub enum TokenKind {
     ProviderState,
     /// Stands in for the second factor in one login.
     RecoveryLink,
+    /// The cookie of an impersonation.
+    Impersonation,
 }
 
 impl TokenKind {
@@ -64,6 +66,7 @@ impl TokenKind {
             Self::Login => "hja_",
             Self::ProviderState => "hjp_",
             Self::RecoveryLink => "hjf_",
+            Self::Impersonation => "hji_",
         }
     }
 }

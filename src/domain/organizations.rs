@@ -54,6 +54,8 @@ pub struct Organization {
     pub self_service_sso: bool,
     /// No further member is added once it has this many.
     pub max_members: Option<u32>,
+    /// If false, none of its members can be impersonated.
+    pub allow_impersonation: bool,
     /// Its invitations show it, and the logins that name it.
     pub logo_url: Option<String>,
     pub created_at: Timestamp,
@@ -73,6 +75,7 @@ impl Organization {
             custom,
             self_service_sso: false,
             max_members: None,
+            allow_impersonation: true,
             logo_url: None,
             created_at: now,
             updated_at: now,

@@ -190,7 +190,8 @@ pub const JOBS: &[Job] = jobs! {
     "access", Leader, secs(30), minutes(10), None, |node| node.upkeep.revoke_lost_access();
     // Removes the members that the deletion of a group has left over.
     "groups", Leader, secs(15), minutes(10), None, |node| node.upkeep.finish_group_deletions();
-    // Remove expired roles, and disable expired accounts. The second opens the database of every tenant.
+    // Remove expired roles, disable expired accounts, and end the impersonations that are over.
+    // The second opens the database of every tenant.
     "expiry", EveryNode, secs(5), minutes(2), None, |node| node.users.remove_expired_access(&*node.watches.clock);
     "expiry everywhere", Leader, minutes(5), minutes(10), None, |node| node.users.remove_expired_access_everywhere(&*node.watches.clock);
     // Delete expired rows. The interval is short because a sealed successor must not stay long after its overlap; most

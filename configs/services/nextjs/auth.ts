@@ -1,5 +1,5 @@
 import NextAuth from 'next-auth'
-import { type Claims, HellojohnError, readClaims, refresh } from '@/lib/hellojohn'
+import { callOAuth, type Claims, HellojohnError, readClaims, refresh } from '@/lib/hellojohn'
 import { isUserDeleted } from '@/lib/members'
 
 declare module 'next-auth' {
@@ -18,7 +18,12 @@ export const { auth, handlers: { GET, POST }, signIn, signOut, unstable_update: 
   providers: [{ id: 'hellojohn', name: 'hellojohn', type: 'oidc', authorization: { params: { scope } } }],
   callbacks: {
     async jwt({ token, account, trigger, session }) {
-      if (account) return { ...token, idToken: account.id_token!, refreshToken: account.refresh_token! }
+      if (account) {
+        const impersonation = readClaims(account.id_token!).act && account.access_token
+        return { ...token, idToken: account.id_token!, refreshToken: account.refresh_token, impersonation }
+      }
+      // An impersonation has no refresh token, and the user can end it at any moment.
+      if (token.impersonation) return (await callOAuth('introspect', { token: token.impersonation })).active ? token : null
       // The cookie outlasts a deletion on the account pages. Without the webhook, only the next refresh would notice.
       if (isUserDeleted(readClaims(token.idToken).sub)) return null
       if (trigger !== 'update' && !isExpired(token.idToken)) return token

@@ -88,6 +88,8 @@ pub const DEVICE_COOKIE_FORMAT: u16 = 9;
 pub const LATE_RETRY_FORMAT: u16 = 9;
 /// The first format with the hook for claims.
 pub const CLAIMS_HOOK_FORMAT: u16 = 9;
+/// The first format with impersonation. Older nodes know neither its role nor the limits of its sessions.
+pub const IMPERSONATION_FORMAT: u16 = 9;
 
 /// The format of the first published release. A cluster below it was just formed, and no older release exists to which
 /// its nodes could go back.

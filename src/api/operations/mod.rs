@@ -32,6 +32,7 @@ pub mod files;
 pub mod groups;
 pub mod health;
 pub mod help_desk;
+pub mod impersonations;
 pub mod import;
 pub mod keys;
 pub mod mail;
@@ -81,6 +82,7 @@ const AREAS: &[&[&OperationSpec]] = &[
     groups::OPERATIONS,
     health::OPERATIONS,
     help_desk::OPERATIONS,
+    impersonations::OPERATIONS,
     import::OPERATIONS,
     keys::OPERATIONS,
     mail::OPERATIONS,

@@ -226,6 +226,9 @@ pub struct OrganizationBody {
     /// No further member is added once it has this many.
     #[serde(default)]
     pub max_members: Option<u32>,
+    /// If false, none of its members can be impersonated.
+    #[serde(default)]
+    pub allow_impersonation: bool,
     /// The URL of its logo.
     #[serde(default)]
     pub logo_url: Option<String>,
@@ -250,6 +253,7 @@ impl From<Organization> for OrganizationBody {
             custom,
             self_service_sso,
             max_members,
+            allow_impersonation,
             logo_url,
             created_at,
             updated_at,
@@ -263,6 +267,7 @@ impl From<Organization> for OrganizationBody {
             custom,
             self_service_sso,
             max_members,
+            allow_impersonation,
             logo_url,
             created_at,
             updated_at,
@@ -310,6 +315,9 @@ pub struct OrganizationPatch {
     #[serde(skip_serializing_if = "Patch::is_keep")]
     #[schemars(with = "Option<u32>", range(min = 1), extend("example" = 25))]
     pub max_members: Patch<u32>,
+    /// If false, none of its members can be impersonated, in any of their organizations. Default: true.
+    #[serde(skip_serializing_if = "Patch::is_keep")]
+    pub allow_impersonation: Patch<bool>,
     /// The https URL of its logo. Its invitations show it, and the logins that name it. `null` removes the logo.
     #[serde(skip_serializing_if = "Patch::is_keep")]
     #[schemars(with = "Option<String>", length(max = 2048), extend("example" = "https://globex.example/logo.png"))]

@@ -47,7 +47,8 @@ operations! {
     /// An account can have 64 roles. A token has them in `roles` if its scope has `roles`. In a tenant in
     /// `ADMIN_TENANTS`, the role `sys:admin` makes the user an administrator, starting with the next token. Removing
     /// the role affects existing tokens at once. In all other tenants, adding or removing `sys:tenant-admin`,
-    /// `sys:tenant-users`, `sys:tenant-support` or `sys:tenant-auditor` takes effect at once. Other names that begin
+    /// `sys:tenant-users`, `sys:tenant-support`, `sys:tenant-auditor` or `sys:tenant-impersonator` takes effect at once.
+    /// Other names that begin
     /// with `sys:` are refused (`reserved`). `sys:tenant-users` cannot give a `sys:` role.
     ChangeUserRoles(user_id: USER_ID) = Post "/v1/admin/rbac/users/{user_id}/roles" {
         tag: "rbac", plane: User, guard: Auth::MANAGE_USERS,

@@ -130,6 +130,7 @@ fn changes_cell(changes: &AuditChanges) -> String {
         parts.extend(names.iter().map(|name| format!("{sign}{name}")));
     }
     parts.extend((changes.omitted > 0).then(|| format!("and {} more", changes.omitted)));
+    parts.extend(changes.reason.clone());
     parts.join(", ")
 }
 

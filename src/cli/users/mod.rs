@@ -7,6 +7,7 @@ mod demand_password;
 mod devices;
 mod expire;
 mod history;
+mod impersonations;
 mod import;
 mod import_files;
 mod import_plan;
@@ -31,6 +32,7 @@ use demand_password::DemandPasswordArgs;
 use devices::DeviceArgs;
 use expire::ExpireUserArgs;
 use history::ShowUserHistory;
+use impersonations::{ImpersonateArgs, ImpersonationsArgs};
 pub use import::Import;
 use invite::InviteUserArgs;
 use list::ListUsersArgs;
@@ -87,6 +89,8 @@ pub enum UsersCommand {
     Terms(ShowUserTerms),
     Data(UserDataArgs),
     RecoveryLink(RecoveryLinkArgs),
+    Impersonate(ImpersonateArgs),
+    Impersonations(ImpersonationsArgs),
     Receipt(ShowReceipt),
     ResetMfa(ResetMfa),
     DemandPassword(DemandPasswordArgs),
@@ -114,6 +118,8 @@ impl UsersCommand {
                 UsersCommand::Terms(terms) => terms.run(context).await,
                 UsersCommand::Data(data) => data.run(context).await,
                 UsersCommand::RecoveryLink(link) => link.run(context).await,
+                UsersCommand::Impersonate(start) => start.run(context).await,
+                UsersCommand::Impersonations(list) => list.run(context).await,
                 UsersCommand::Receipt(receipt) => receipt.run(context).await,
                 UsersCommand::ResetMfa(reset) => reset.run(context).await,
                 UsersCommand::DemandPassword(demand) => demand.run(context).await,

@@ -114,6 +114,7 @@ const PLACES: &[FieldPlace] = &[
         &[
             ("client_uri", &[Visited]),
             ("initiate_login_uri", &[Visited]),
+            ("impersonation", &[OAuthWithUsers]),
             ("logo_uri", &[Visited]),
             ("policy_uri", &[OAuthWithUsers]),
             ("tos_uri", &[OAuthWithUsers]),

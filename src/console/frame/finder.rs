@@ -21,8 +21,13 @@ use super::api::{ApiProblem, segment};
 use super::visit::VisitParts;
 use crate::audit::names::client_label;
 
-const TENANT_ROLES: &[&str] =
-    &["sys:tenant-admin", "sys:tenant-users", "sys:tenant-support", "sys:tenant-auditor"];
+const TENANT_ROLES: &[&str] = &[
+    "sys:tenant-admin",
+    "sys:tenant-users",
+    "sys:tenant-support",
+    "sys:tenant-auditor",
+    "sys:tenant-impersonator",
+];
 
 /// Whole sources of claims, and the beginnings of those that the visitor completes.
 const CLAIM_SOURCES: [&str; 9] =

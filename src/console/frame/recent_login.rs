@@ -10,6 +10,7 @@ use hellojohn_api::operations::clients::PutClient;
 use hellojohn_api::operations::cluster::StepDown;
 use hellojohn_api::operations::explain::Explain;
 use hellojohn_api::operations::groups::{ChangeGroupMembers, PutGroup};
+use hellojohn_api::operations::impersonations::EndImpersonation;
 use hellojohn_api::operations::import::ImportUsers;
 use hellojohn_api::operations::organizations::CreateOrganization;
 use hellojohn_api::operations::rbac::{ChangeUserRoles, RoleChange, SetUserRoleExpiry};
@@ -82,6 +83,7 @@ fn is_exempt(call: &UntypedCall, condition: WriteCondition, entry: Option<&Tenan
             CreateOrganization::SPEC,
             EnableUser::SPEC,
             EnableWebhook::SPEC,
+            EndImpersonation::SPEC,
             Explain::SPEC,
             ResendWebhookMessages::SPEC,
             // The user of a console link hands over, and has no login.

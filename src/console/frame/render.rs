@@ -87,6 +87,7 @@ const TEMPLATES: &[(&str, &str)] = templates![
     "form",
     "group",
     "groups",
+    "impersonate",
     "import",
     "import_undo",
     "instructions",

@@ -47,6 +47,7 @@ const ORGANIZATION_LABELS: &[(&str, &str)] = &[
     ("require", "console_login_rule"),
     ("custom", "console_organization_plan"),
     ("max_members", "console_organization_max_members"),
+    ("allow_impersonation", "console_organization_allow_impersonation"),
     ("logo_url", "console_organization_logo_url"),
     ("self_service_sso", "console_organization_self_service"),
 ];

@@ -39,6 +39,7 @@ pub(super) async fn describe(
         "custom": Vec::from_iter(custom),
         "sso": visit.read(GetOrganizationSso::call(&visit.id).tenant(&visit.slug)).await?,
         "is_chosen_singly": settings.self_service_sso == SelfServiceSso::Chosen,
+        "offers_impersonation": visit.tenant_entry().await?.clients.values().any(|client| client.impersonation),
     }))
 }
 
@@ -70,6 +71,9 @@ pub(super) async fn change(visit: &Visit) -> Result<ApiReply, ApiProblem> {
             let most =
                 visit.given("max_members").map(|typed| typed.parse()).transpose().map_err(no_number)?;
             patch.max_members = most.map_or(Patch::Clear, Patch::Set);
+            if visit.value("offers_impersonation") == "1" {
+                patch.allow_impersonation = Patch::Set(visit.value("allow_impersonation") == "1");
+            }
             if visit.value("offers_sso") == "1" {
                 patch.self_service_sso = Patch::Set(visit.value("self_service_sso") == "1");
             }

@@ -5,6 +5,7 @@ pub(crate) mod attributes;
 pub(crate) mod data_export;
 pub(crate) mod group_list;
 pub(crate) mod groups;
+pub(crate) mod impersonate;
 pub(crate) mod import;
 mod import_file;
 pub(crate) mod invite;

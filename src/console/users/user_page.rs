@@ -16,21 +16,23 @@ use hellojohn_api::operations::users::{
     UserPasskey, UserPatch,
 };
 use hellojohn_api::page::{CountedPage, MAX_LIMIT};
-use hellojohn_control::documents::Patch;
+use hellojohn_control::documents::{Patch, TenantRole};
 use hellojohn_control::{TenantEntry, Timestamp};
 use hellojohn_domain::accounts::terms::UserTerms;
+use hellojohn_domain::login::first_factor::is_impersonation;
 use hellojohn_domain::roles::role::Role;
 use hellojohn_http::pages::frame::attribute_fields::{
     AttributeForm, AttributeOffer, SHOWN, read_attribute_patch,
 };
 use hellojohn_http::pages::table::{ListLayout, ListTable};
 use hellojohn_service::sessions::offers_api_keys;
-use hellojohn_service::{AdminTask, Error};
+use hellojohn_service::{AdminRights, AdminTask, Error};
 use hellojohn_texts::{device, text};
 use serde::Serialize;
 use serde_json::{Map, Value, json};
 
 use super::groups::find_user;
+use super::impersonate::read_impersonations;
 use super::list::UserLine;
 use super::user_mails::{MailList, read_mails};
 use crate::Shown;
@@ -61,6 +63,7 @@ struct UserView<'a> {
     api_keys: Vec<ApiKeyBody>,
     offers_api_keys: bool,
     links: Vec<AccountLink>,
+    impersonations: Vec<Value>,
     mails: MailList,
     /// `None` in a tenant without terms.
     terms: Option<UserTerms>,
@@ -87,6 +90,8 @@ struct UserView<'a> {
     /// The visitor's rights over this user.
     may_help: bool,
     may_manage: bool,
+    may_impersonate: bool,
+    may_end_impersonation: bool,
 }
 
 /// Shows a user, and takes the forms that change their profile, attributes and roles.
@@ -128,7 +133,9 @@ fn choose_tab(visit: &Visit) -> &'static str {
 /// The console shows a `sys:` role by its label. A plain role of that name would look the same and give no rights.
 fn refuse_role_labels(visit: &Visit, entry: &TenantEntry) -> Result<(), Error> {
     let typed = visit.role_names("add");
-    for role in ["admin", "tenant-admin", "tenant-users", "tenant-support", "tenant-auditor"] {
+    for role in
+        ["admin", "tenant-admin", "tenant-users", "tenant-support", "tenant-auditor", "tenant-impersonator"]
+    {
         let label = text(visit.requester.language, &format!("console_sys_role_{}", role.replace('-', "_")));
         let is_group = entry.tenant.settings.groups.contains_key(label)
             || visit.new_names().get(label) == Some(&AS_GROUP);
@@ -234,6 +241,10 @@ async fn read_page<'a>(
         is_administrator: user.account.sys_admin || roles.roles.iter().any(Role::is_system),
         may_help: is_in_reach && visit.rights().may(AdminTask::HelpUsers),
         may_manage: is_in_reach && visit.rights().may(AdminTask::ManageUsers),
+        may_end_impersonation: visit.rights().may(AdminTask::Impersonate),
+        // No other role includes this one.
+        may_impersonate: matches!(visit.rights(), AdminRights::Tenant(_, own) if own.contains(&TenantRole::Impersonator))
+            && entry.clients.values().any(|client| client.impersonation),
         user,
         attribute_labels: attributes.labels(),
         attributes,
@@ -243,6 +254,7 @@ async fn read_page<'a>(
         api_keys,
         offers_api_keys: offers_api_keys(entry),
         links: links.items,
+        impersonations: read_impersonations(visit, id).await?,
         mails,
         terms,
         groups: roles.roles.iter().filter(is_group).cloned().collect(),
@@ -279,7 +291,7 @@ async fn read_sessions(visit: &Visit, id: &str) -> Result<ListTable, ApiProblem>
         // The client of a browser session is only where its login began.
         let client = session.client_id.as_deref().filter(|_| session.kind != "browser");
         json!({
-            "device": device(visit.requester.language, session.user_agent.as_deref()),
+            "device": if is_impersonation(&session.amr) { text(visit.requester.language, "console_impersonation").to_owned() } else { device(visit.requester.language, session.user_agent.as_deref()) },
             "application": client.map(|client| name_client(visit, &visit.slug, client)),
             "session": session,
         })

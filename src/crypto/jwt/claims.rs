@@ -1,5 +1,6 @@
 //! The claims of an access token.
 
+use hellojohn_domain::login::first_factor::is_impersonation;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 
@@ -77,9 +78,11 @@ impl AccessClaims {
         self.rights.get("typ").and_then(Value::as_str) == Some("Bearer")
     }
 
-    /// The clients that act for the user, the latest first. Only an exchanged token has any.
+    /// The clients that act for the user, the latest first. Only an exchanged token has any. The `act` of an impersonation
+    /// names a user.
     pub fn actors(&self) -> impl Iterator<Item = &str> {
-        let chain = std::iter::successors(self.rights.get(ACT_CLAIM), |act| act.get(ACT_CLAIM));
+        let latest = self.rights.get(ACT_CLAIM).filter(|_| !is_impersonation(&self.amr));
+        let chain = std::iter::successors(latest, |act| act.get(ACT_CLAIM));
         chain.map(|act| act.get("sub").and_then(Value::as_str).unwrap_or_default())
     }
 

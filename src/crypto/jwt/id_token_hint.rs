@@ -23,6 +23,9 @@ pub struct IdTokenHint {
     pub tid: String,
     /// Expiry, seconds since the epoch.
     pub exp: i64,
+    /// How the user was authenticated (RFC 8176).
+    #[serde(default)]
+    pub amr: Vec<String>,
     /// The organization. A client without organizations can put any value into this claim.
     #[serde(default)]
     pub org_id: serde_json::Value,

@@ -97,6 +97,12 @@ stable_names! {
         Forgot = "user.forgot",
         /// A password was set by such a link.
         ResetPassword = "user.password_reset",
+        /// The actor began to impersonate the target. The changes have the reason.
+        StartImpersonation = "impersonation.start",
+        /// The application of an impersonation got a code or tokens, or was refused them.
+        UseImpersonation = "impersonation.use",
+        /// An impersonation is over, for whatever cause.
+        EndImpersonation = "impersonation.end",
     }
 }
 

@@ -24,6 +24,9 @@ pub struct AuditChanges {
     pub fields: Vec<String>,
     /// The number of further names, for which the event has no room.
     pub omitted: u32,
+    /// Why the actor did it, for an action that needs a reason.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub reason: Option<String>,
 }
 
 impl AuditChanges {
@@ -73,6 +76,7 @@ impl AuditChanges {
         self.added.extend(more.added);
         self.removed.extend(more.removed);
         self.fields.extend(more.fields);
+        self.reason = more.reason.or(self.reason.take());
     }
 
     /// The form for a row. Reserved names always stay, so that a long list cannot hide a new administrator.
@@ -93,7 +97,7 @@ impl AuditChanges {
             kept
         };
         let (added, removed, fields) = (keep(self.added), keep(self.removed), keep(self.fields));
-        Self { added, removed, fields, omitted }
+        Self { added, removed, fields, omitted, reason: self.reason }
     }
 }
 

@@ -49,6 +49,8 @@ pub enum MailKind {
     OrganizationKeyCreated,
     /// Support has made a recovery link. The mail does not contain it.
     RecoveryLinkMade,
+    /// Support has opened an application as the reader.
+    Impersonated,
     /// Somebody logged in with a recovery link.
     RecoveryLinkUsed,
     /// A user asks to join a group that the reader approves for.
@@ -83,7 +85,7 @@ pub struct InvalidMailKind;
 
 impl MailKind {
     /// Every kind.
-    pub const ALL: [Self; 28] = [
+    pub const ALL: [Self; 29] = [
         Self::Verify,
         Self::Reset,
         Self::Registered,
@@ -106,6 +108,7 @@ impl MailKind {
         Self::ApiKeyCreated,
         Self::OrganizationKeyCreated,
         Self::RecoveryLinkMade,
+        Self::Impersonated,
         Self::RecoveryLinkUsed,
         Self::AccessRequested,
         Self::AccessApproved,
@@ -139,6 +142,7 @@ impl MailKind {
             Self::ApiKeyCreated => "api_key_created",
             Self::OrganizationKeyCreated => "organization_key_created",
             Self::RecoveryLinkMade => "recovery_link_made",
+            Self::Impersonated => "impersonated",
             Self::RecoveryLinkUsed => "recovery_link_used",
             Self::AccessRequested => "access_requested",
             Self::AccessApproved => "access_approved",
@@ -172,6 +176,7 @@ impl MailKind {
             | Self::AccessRequested
             | Self::AccessApproved
             | Self::SsoSuspended
+            | Self::Impersonated
             | Self::EmailChanged
             | Self::RecoveryCodeUsed => Self::NewDevice,
             Self::Verify | Self::Reset | Self::Registered | Self::NewDevice => self,
@@ -199,6 +204,7 @@ impl MailKind {
             | Self::AccessRequested
             | Self::AccessApproved
             | Self::SsoSuspended
+            | Self::Impersonated
             | Self::EmailChanged => MailUrgency::Notice,
             Self::Invite | Self::SetupLink | Self::OrganizationInvite => MailUrgency::Invitation,
         }
@@ -234,6 +240,7 @@ impl MailKind {
             | Self::FactorAdded
             | Self::AccessApproved
             | Self::SsoSuspended
+            | Self::Impersonated
             | Self::EmailChanged
             | Self::FactorRemoved => false,
         }
@@ -281,6 +288,7 @@ impl MailKind {
             | Self::AccessRequested
             | Self::AccessApproved
             | Self::SsoSuspended
+            | Self::Impersonated
             | Self::EmailChanged
             | Self::OrganizationInvite
             | Self::RecoveryCodeUsed => None,

@@ -14,11 +14,15 @@ const MAIL_CODE: &str = "mail_code";
 pub const AMR_PASSKEY: &str = "pop";
 /// A code by SMS in `amr` (RFC 8176 §2).
 pub const AMR_SMS: &str = "sms";
+/// The first name in the `amr` of an impersonation. No provider can have it, so code that does not know it refuses the session.
+/// SQL statements have it too.
+pub const AMR_IMPERSONATION: &str = "urn:hellojohn:impersonation";
 /// A password in `amr` (RFC 8176 §2).
 const AMR_PASSWORD: &str = "pwd";
 
 /// Names with another meaning in `amr` (RFC 8176 §2). A provider with such a name could pass for a second factor.
-const RESERVED_NAMES: [&str; 22] = [
+const RESERVED_NAMES: [&str; 23] = [
+    AMR_IMPERSONATION,
     AMR_PASSWORD,
     AMR_OTP,
     AMR_MFA,
@@ -56,6 +60,13 @@ pub enum FirstFactor {
     Passkey,
     /// A code that was mailed to the account's address.
     MailCode,
+    /// The user has shown nothing. The rest of `amr` is from the login of the impersonator.
+    Impersonation,
+}
+
+/// Whether a session with this `amr` is an impersonation.
+pub fn is_impersonation(amr: &[String]) -> bool {
+    amr.first().is_some_and(|first| first == AMR_IMPERSONATION)
 }
 
 impl FirstFactor {
@@ -70,6 +81,7 @@ impl FirstFactor {
             (AMR_PASSWORD, _) => Some(Self::Password),
             (AMR_PASSKEY, _) => Some(Self::Passkey),
             (AMR_OTP, _) => Some(Self::MailCode),
+            (AMR_IMPERSONATION, _) => Some(Self::Impersonation),
             (name, Some(AMR_PASSWORD)) => Self::provider(name).map(|_| Self::Directory(name.to_owned())),
             (name, _) => Self::provider(name),
         }
@@ -81,6 +93,7 @@ impl FirstFactor {
             Self::Password => PASSWORD,
             Self::Passkey => PASSKEY,
             Self::MailCode => MAIL_CODE,
+            Self::Impersonation => AMR_IMPERSONATION,
             Self::Provider(name) | Self::Directory(name) => name,
         }
     }
@@ -101,6 +114,7 @@ impl FirstFactor {
             Self::Password => &[AMR_PASSWORD],
             Self::Passkey => &[AMR_PASSKEY, AMR_MFA],
             Self::MailCode => &[AMR_OTP],
+            Self::Impersonation => &[AMR_IMPERSONATION],
             Self::Provider(name) => &[name],
             Self::Directory(name) => &[name, AMR_PASSWORD],
         };

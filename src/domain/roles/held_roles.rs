@@ -131,7 +131,12 @@ pub(crate) fn counts_in_session(tenant: &Tenant, first: Option<&FirstFactor>, so
         SourceKind::split(source).is_some_and(|(kind, id)| {
             let began_there =
                 matches!(first, Some(FirstFactor::Provider(name)) if tenant.source_id(kind, name) == id);
-            if kind == SourceKind::Provider { began_there } else { tenant.has_source(kind, id) }
+            // An impersonation shows what the user had at the last login there.
+            if kind == SourceKind::Provider && first != Some(&FirstFactor::Impersonation) {
+                began_there
+            } else {
+                tenant.has_source(kind, id)
+            }
         })
     };
     sources.is_empty() || sources.iter().any(is_present)

@@ -2,5 +2,6 @@
 
 pub mod api_key;
 pub mod browser_session;
+pub mod impersonation;
 pub mod organization_key;
 pub mod refresh_token;

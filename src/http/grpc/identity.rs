@@ -44,6 +44,7 @@ pub(super) async fn verify_token(
         });
     Ok(VerifyTokenResponse {
         active: true,
+        impersonator_id: token.impersonator_id().unwrap_or_default().to_owned(),
         tenant_id: token.tid.unwrap_or_default(),
         sub: token.sub.unwrap_or_default(),
         client_id: token.client_id.unwrap_or_default(),

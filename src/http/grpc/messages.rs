@@ -51,6 +51,8 @@ pub struct VerifyTokenResponse {
     pub org_roles: Vec<String>,
     #[prost(string, repeated, tag = "13")]
     pub org_permissions: Vec<String>,
+    #[prost(string, tag = "14")]
+    pub impersonator_id: String,
 }
 
 /// The request of `GetUserPermissions`.

@@ -45,7 +45,7 @@ use crate::server::state::AppState;
 use crate::{Auth, Credential, Plane, Surface, Verb};
 
 /// First path segments of the pages, at the root and below `/t/{slug}`.
-const AREAS: [&str; 18] = [
+const AREAS: [&str; 19] = [
     "login",
     "logged-out",
     "code",
@@ -59,6 +59,7 @@ const AREAS: [&str; 18] = [
     "terms",
     "consent",
     "device",
+    "impersonate",
     "account",
     "forgot",
     "reset",
@@ -138,6 +139,12 @@ pub fn surface() -> Surface<AppState> {
             tenant_paths!("/recover"),
             keeps_recovery_link,
             PageHandler::plain(login::recovery_link::show),
+        )
+        .public(
+            Get,
+            tenant_paths!("/impersonate"),
+            Auth::public(&[SessionCookie], &[SessionCookie]),
+            PageHandler::plain(login::impersonation::open),
         )
         .form_page(tenant_paths!("/password"), sets_password, login::password::show, login::password::submit)
         .form_page(tenant_paths!("/terms"), accepts_terms, login::terms::show, login::terms::submit)

@@ -18,6 +18,8 @@ use crate::server::same_origin::OwnOrigins;
 
 /// The cookie of trusted devices.
 pub const DEVICE: &str = DEVICE_COOKIE;
+/// The cookie of an impersonation. A browser has one at a time.
+const IMPERSONATION: &str = "hj_impersonation";
 /// Follows the name of the session cookie in that of the sessions that outlast a closed browser.
 const STAY: &str = "_stay";
 /// Longest value that is read.
@@ -182,6 +184,18 @@ impl CookieRules {
     /// The session tokens in the request.
     pub(crate) fn sessions_in(&self, headers: &HeaderMap) -> CookieTokens {
         held_in(headers, self.session_name(), TokenKind::Browser).or(&self.staying_in(headers))
+    }
+
+    pub(crate) fn set_impersonation(&self, token: &OpaqueToken, life: Duration) -> Result<HeaderValue> {
+        self.set(&self.own_name(IMPERSONATION), token.secret(), life)
+    }
+
+    pub(crate) fn impersonation_in(&self, headers: &HeaderMap) -> Option<OpaqueToken> {
+        OpaqueToken::parse_of(
+            TokenKind::Impersonation,
+            value_of(headers, &self.own_name(IMPERSONATION))?.expose(),
+        )
+        .ok()
     }
 
     /// The header that adds a trusted-device token to those in the request.

@@ -85,7 +85,10 @@ impl<'a> BoundSource<'a> {
         match first {
             FirstFactor::Provider(name) => Self::find(tenant, SourceKind::Provider, name),
             FirstFactor::Directory(name) => Self::find(tenant, SourceKind::Directory, name),
-            FirstFactor::Password | FirstFactor::MailCode | FirstFactor::Passkey => None,
+            FirstFactor::Password
+            | FirstFactor::MailCode
+            | FirstFactor::Passkey
+            | FirstFactor::Impersonation => None,
         }
     }
 

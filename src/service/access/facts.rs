@@ -8,6 +8,7 @@ use hellojohn_domain::organizations::OrganizationMembership;
 use hellojohn_domain::roles::held_roles::HeldRoles;
 use hellojohn_store::UnitOfWork;
 
+use super::impersonation::ImpersonationFacts;
 use super::organizations::{depends_on_closed, read_memberships, read_memberships_for};
 use super::{
     AccessPoint, AccessRequest, BoundSource, default_audiences, enforcing_source, has_sso_only_provider,
@@ -25,6 +26,8 @@ pub(crate) struct AccountFacts {
     pub(crate) memberships: Vec<OrganizationMembership>,
     /// An organization on which the session depends is disabled or deleted. Only a read for a request sets it.
     pub(crate) is_organization_closed: bool,
+    /// That of the request, unless it was ended.
+    pub(crate) impersonation: Option<Box<ImpersonationFacts>>,
 }
 
 impl AccountFacts {
@@ -88,6 +91,10 @@ impl AccountFacts {
             facts.memberships = read_memberships_for(work, request).await?;
             facts.is_organization_closed = depends_on_closed(work, request, &facts.memberships).await?;
         }
+        if let Some(session) = request.grant.impersonation_session() {
+            facts.impersonation =
+                Box::pin(ImpersonationFacts::read(work, &request.entry.tenant, session)).await?;
+        }
         Ok(facts)
     }
 
@@ -99,6 +106,9 @@ impl AccountFacts {
     /// As [`Self::known`], without the memberships.
     pub(crate) fn known_in_tenant(request: &AccessRequest<'_>, roles: Option<HeldRoles>) -> Option<Self> {
         let AccessRequest { point, entry, client, grant, .. } = request;
+        if grant.is_impersonation() {
+            return None;
+        }
         let needs_roles = depends_on_roles(*point, entry, *client, grant.audience())
             || request
                 .actors()

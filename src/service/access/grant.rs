@@ -7,7 +7,7 @@ use std::net::IpAddr;
 use hellojohn_control::documents::{Client, OrganizationField};
 use hellojohn_control::{ScopeName, TenantEntry, Timestamp};
 use hellojohn_crypto::jwt::{API_KEY_CLAIM, AccessClaims};
-use hellojohn_domain::login::first_factor::FirstFactor;
+use hellojohn_domain::login::first_factor::{FirstFactor, is_impersonation};
 use hellojohn_domain::login::provenance::Provenance;
 use hellojohn_domain::oauth::authorization_code::AuthorizationCode;
 use hellojohn_domain::oauth::consent::{
@@ -17,12 +17,13 @@ use hellojohn_domain::organizations::{OrganizationId, OrganizationRef};
 use hellojohn_domain::roles::expiry::earlier_expiry;
 use hellojohn_domain::sessions::api_key::StoredApiKey;
 use hellojohn_domain::sessions::browser_session::BrowserSession;
-use hellojohn_domain::sessions::refresh_token::{Authentication, FamilyGrant, TokenFamily};
+use hellojohn_domain::sessions::refresh_token::{Authentication, FamilyGrant, FamilyId, TokenFamily};
 use hellojohn_store::pg::oauth::codes::locked_redemption::SessionOfCode;
 use hellojohn_store::pg::tokens::status::SessionOfToken;
 
 use super::default_audiences::{AllowingAudiences, DefaultAudience};
 use super::delegation::{allows_exchanged_scope, find_actor, find_target};
+use super::impersonation::Impersonator;
 use super::organizations::honours_manage_scope;
 use super::password_api::passes_tokens_on;
 use super::{AccessRefusal, OrganizationClaims};
@@ -64,6 +65,16 @@ pub(crate) struct Grant {
     is_api_key: bool,
     /// It lasts only as long as its client has that exception.
     is_by_password_grant: bool,
+    /// Only for a grant whose `amr` says so.
+    impersonation: Option<Box<GrantImpersonation>>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+struct GrantImpersonation {
+    /// The browser session or the token family by which the decision finds the impersonation.
+    session: FamilyId,
+    /// Only the decision sets it, and no session stores it.
+    impersonator: Option<Impersonator>,
 }
 
 /// The derivations that may exceed their parent. Each has its condition in [`Grant::widened`].
@@ -110,6 +121,7 @@ impl Grant {
             manages_organization: false,
             is_api_key: false,
             is_by_password_grant: false,
+            impersonation: None,
         }
     }
 
@@ -127,6 +139,34 @@ impl Grant {
             },
             session.expires_at,
         )
+        .in_session(Some(session.id))
+    }
+
+    fn in_session(self, session: Option<FamilyId>) -> Self {
+        let session = session.filter(|_| self.is_impersonation());
+        let impersonation =
+            session.map(|session| Box::new(GrantImpersonation { session, impersonator: None }));
+        Self { impersonation, ..self }
+    }
+
+    pub(crate) fn is_impersonation(&self) -> bool {
+        is_impersonation(self.amr())
+    }
+
+    pub(super) fn impersonation_session(&self) -> Option<FamilyId> {
+        self.impersonation.as_ref().map(|own| own.session)
+    }
+
+    /// The part of the decision that confines an impersonation to what an application shows.
+    pub(super) fn impersonated_by(mut self, impersonator: Impersonator) -> Self {
+        if let Some(own) = &mut self.impersonation {
+            own.impersonator = Some(impersonator);
+        }
+        self.keep_scopes(|scope| {
+            !is_privileged_scope(scope.as_str())
+                && ![MANAGE_ORGANIZATION_SCOPE, OFFLINE_SCOPE].contains(&scope.as_str())
+        });
+        self.delegated()
     }
 
     /// What the user has granted with this code, in the session of this grant.
@@ -139,7 +179,7 @@ impl Grant {
 
     /// That of the browser session in which a code was issued.
     pub(crate) fn behind_code(session: &SessionOfCode) -> Self {
-        Self::of_login(session.authentication.clone(), session.expires_at)
+        Self::of_login(session.authentication.clone(), session.expires_at).in_session(Some(session.sid))
     }
 
     /// `scope` is that of one of the family's tokens.
@@ -167,7 +207,9 @@ impl Grant {
             manages_organization: false,
             is_api_key: false,
             is_by_password_grant: family.grant == FamilyGrant::Password,
+            impersonation: None,
         }
+        .in_session(Some(family.id))
     }
 
     /// A paused key counts as expired.
@@ -205,6 +247,7 @@ impl Grant {
             is_api_key: claims.rights.contains_key(API_KEY_CLAIM),
             ..Self::of_login(authentication, expires_at)
         }
+        .in_session(claims.sid.as_ref().and_then(|sid| sid.parse().ok()).map(FamilyId))
     }
 
     /// A site behind forward auth learns who the user is, and nothing else.
@@ -372,7 +415,7 @@ impl Grant {
                 let names = || self.scope.iter().map(ScopeName::as_str);
                 let is_bound =
                     client.ends_with_session || client.is_agent() || names().any(is_privileged_scope);
-                (!is_bound || names().any(|name| name == OFFLINE_SCOPE), end)
+                (!self.is_impersonation() && (!is_bound || names().any(|name| name == OFFLINE_SCOPE)), end)
             }
             GrantWidening::PasswordShown(shown, end, ip) => {
                 let is_by_password = FirstFactor::from_amr(self.amr()) == Some(FirstFactor::Password);
@@ -482,6 +525,10 @@ impl AllowedGrant {
 
     pub(crate) fn organization_claims(&self) -> Option<&OrganizationClaims> {
         self.0.organization_claims.as_deref()
+    }
+
+    pub(crate) fn impersonator(&self) -> Option<&Impersonator> {
+        self.0.impersonation.as_ref()?.impersonator.as_ref()
     }
 
     /// No token or assertion may last longer.

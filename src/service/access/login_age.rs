@@ -1,7 +1,11 @@
-//! How old the login behind an authorization request may be.
+//! How old the login behind an authorization request may be, and how long a browser session may stay unused.
 
-use hellojohn_control::documents::Client;
+use std::time::Duration;
+
+use hellojohn_control::Timestamp;
+use hellojohn_control::documents::{Client, Tenant};
 use hellojohn_domain::factors::mfa::RECENT_LOGIN;
+use hellojohn_domain::sessions::browser_session::BrowserSession;
 
 /// In seconds. `requested` is `max_age`. A request for a privileged scope needs a recent login.
 ///
@@ -15,4 +19,12 @@ pub(crate) fn longest_login_age(
     let client = client.filter(|client| requested.is_none() || client.proxy.is_some());
     let of_client = client.and_then(|client| client.default_max_age).map(u64::from);
     [requested, of_client, is_privileged.then_some(RECENT_LOGIN.as_secs())].into_iter().flatten().min()
+}
+
+pub(crate) fn idle_limit(tenant: &Tenant) -> Option<Duration> {
+    tenant.settings.sessions.as_ref()?.idle_seconds.map(|seconds| Duration::from_secs(seconds.into()))
+}
+
+pub(crate) fn is_idle(tenant: &Tenant, session: &BrowserSession, now: Timestamp) -> bool {
+    idle_limit(tenant).is_some_and(|limit| now.since(session.last_used_at) >= limit)
 }

@@ -50,6 +50,7 @@ impl AccessPolicy {
             }
             // Users get there through the form with the email address.
             FirstFactor::Provider(name) => self.providers.has(entry, client, name),
+            FirstFactor::Impersonation => return client.is_some_and(|client| client.impersonation),
             FirstFactor::Password => settings.allows_password_login(),
             FirstFactor::MailCode => settings.logins.as_ref().is_some_and(|logins| logins.mail_code),
             FirstFactor::Passkey => settings.passkey_domain().is_some(),

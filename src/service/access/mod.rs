@@ -19,6 +19,7 @@ pub(crate) mod delegation;
 mod expiry;
 mod facts;
 mod grant;
+mod impersonation;
 mod lifted_restriction;
 mod login_age;
 mod login_methods;
@@ -26,7 +27,6 @@ mod login_rules;
 mod lost_access;
 mod open_providers;
 mod organizations;
-mod origin;
 mod password_api;
 mod point;
 mod prediction;
@@ -60,8 +60,9 @@ pub(crate) use self::confinement::{
 use self::default_audiences::AllowingAudiences;
 pub(crate) use self::facts::{AccountFacts, FactSource, linked_providers, may_depend_on_roles};
 pub(crate) use self::grant::{AllowedGrant, Grant, GrantWidening};
+pub(crate) use self::impersonation::check_impersonation_format;
 pub(crate) use self::lifted_restriction::{ComparedAccount, LiftingChange};
-pub(crate) use self::login_age::longest_login_age;
+pub(crate) use self::login_age::{idle_limit, is_idle, longest_login_age};
 pub(crate) use self::login_methods::{enforcing_source, has_sso_only_provider, is_in_sso_only_domain};
 pub(crate) use self::login_rules::login_rules_of;
 pub(crate) use self::lost_access::{end_lost_access, without_access};
@@ -203,7 +204,11 @@ impl AccessPolicy {
             return Err(AccessRefusal::MethodClosed);
         }
         check_account(user, now)?;
-        self.decide_account_method(&entry.tenant, user, &first, facts)?;
+        if first == FirstFactor::Impersonation {
+            request.grant = self.decide_impersonation(&request, facts, now)?;
+        } else {
+            self.decide_account_method(&entry.tenant, user, &first, facts)?;
+        }
         // The user needs a browser session to enter the mailed code.
         if point.uses_client() && user.is_registration_unconfirmed() {
             return Err(AccessRefusal::RegistrationUnconfirmed);
@@ -377,7 +382,7 @@ fn check_allowed(
     roles: &HeldRoles,
     amr: &[String],
 ) -> std::result::Result<(), AccessRefusal> {
-    origin::check_origin(client, user)?;
+    organizations::check_origin(client, user)?;
     if client.access.is_none() || client_allows(client, &roles.of_session(tenant, amr)) {
         Ok(())
     } else {

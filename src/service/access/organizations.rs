@@ -12,7 +12,8 @@ use hellojohn_control::documents::{
 use hellojohn_control::{Slug, TenantEntry};
 use hellojohn_domain::accounts::email::Email;
 use hellojohn_domain::accounts::user::{User, UserId};
-use hellojohn_domain::login::first_factor::FirstFactor;
+use hellojohn_domain::accounts::user_origin::UserOrigin;
+use hellojohn_domain::login::first_factor::{FirstFactor, is_impersonation};
 use hellojohn_domain::login::provenance::Provenance;
 use hellojohn_domain::oauth::consent::{ACCOUNT_SCOPE, MANAGE_ORGANIZATION_SCOPE};
 use hellojohn_domain::organizations::{
@@ -92,6 +93,7 @@ pub(crate) fn is_refused_guest(tenant: &Tenant, organization: OrganizationId, em
 }
 
 /// A company's provider can assert any of its users, so it opens no other company. Nor does a method that it has made.
+/// An impersonator cannot log in at a customer's provider, so an organization that wants none opts out.
 fn login_opens(
     tenant: &Tenant,
     (user, amr, provenance): (&User, &[String], Provenance),
@@ -99,6 +101,7 @@ fn login_opens(
 ) -> bool {
     login_confinement(tenant, amr, provenance).is_none_or(|own| own == organization)
         && (source_confinement(tenant, amr).is_some()
+            || is_impersonation(amr)
             || demanded_providers(tenant, organization, &user.email).next().is_none())
 }
 
@@ -328,5 +331,15 @@ impl AccessPolicy {
                     .is_some_and(|first| self.allows_method(entry, Some(client), &first))
             })
             .cloned()
+    }
+}
+
+/// Keeps the accounts that organizations created out of internal applications. An unknown origin passes,
+/// because most older accounts are the tenant's own.
+pub(super) fn check_origin(client: &Client, user: &User) -> std::result::Result<(), AccessRefusal> {
+    if client.exclude_organization_accounts && user.origin == UserOrigin::Organization {
+        Err(AccessRefusal::OrganizationAccount)
+    } else {
+        Ok(())
     }
 }

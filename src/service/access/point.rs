@@ -64,6 +64,11 @@ impl AccessPoint {
         self == Self::AccountPages
     }
 
+    /// An impersonation gets tokens at one application, which APIs can check. It leads to nothing else.
+    pub(super) fn is_open_to_impersonation(self) -> bool {
+        matches!(self, Self::Authorize | Self::CodeExchange | Self::Userinfo | Self::Introspection)
+    }
+
     pub(super) fn administers(self) -> bool {
         matches!(self, Self::AdminApi | Self::Console)
     }

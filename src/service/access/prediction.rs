@@ -304,6 +304,7 @@ fn usable_methods(cohort: &UserCohort) -> Vec<FirstFactor> {
         FirstFactor::Password => cohort.user.password_hash.is_some(),
         FirstFactor::Passkey => cohort.has_passkey,
         FirstFactor::MailCode | FirstFactor::Provider(_) | FirstFactor::Directory(_) => true,
+        FirstFactor::Impersonation => false,
     });
     methods
 }

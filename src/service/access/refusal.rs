@@ -19,6 +19,10 @@ pub enum AccessRefusal {
     MethodClosed,
     UserDisabled,
     UserLocked,
+    /// The session is an impersonation, and its user is an administrator or in an organization that has opted out.
+    UserNotImpersonable,
+    /// The impersonator has lost the role or their own session.
+    ImpersonatorRefused,
     /// The account belongs to a directory, and the login was not there.
     DirectoryOnly,
     /// The account belongs to a provider with `ssoOnly` or `ssoEnforced`, and the login was not there.
@@ -56,13 +60,15 @@ pub enum AccessRefusal {
 }
 
 impl AccessRefusal {
-    pub const ALL: [Self; 23] = [
+    pub const ALL: [Self; 25] = [
         Self::Expired,
         Self::TenantSuspended,
         Self::ClientDisabled,
         Self::MethodClosed,
         Self::UserDisabled,
         Self::UserLocked,
+        Self::UserNotImpersonable,
+        Self::ImpersonatorRefused,
         Self::DirectoryOnly,
         Self::SsoOnly,
         Self::RegistrationUnconfirmed,
@@ -104,6 +110,8 @@ impl AccessRefusal {
             | Self::MethodClosed
             | Self::UserDisabled
             | Self::UserLocked
+            | Self::UserNotImpersonable
+            | Self::ImpersonatorRefused
             | Self::DirectoryOnly
             | Self::SsoOnly
             | Self::RegistrationUnconfirmed
@@ -120,6 +128,7 @@ impl AccessRefusal {
     pub fn audit_reason(self) -> &'static str {
         match self {
             Self::UserDisabled | Self::UserLocked => "account_not_active",
+            Self::ImpersonatorRefused => "impersonator_refused",
             Self::DirectoryOnly => "not_by_its_directory",
             Self::SsoOnly => "not_by_its_provider",
             Self::Expired => "session_over",
@@ -145,6 +154,12 @@ impl AccessRefusal {
             Self::ClientDisabled => "the client is gone",
             Self::MethodClosed => "its login method is closed",
             Self::UserDisabled | Self::UserLocked => "the account is not active",
+            Self::UserNotImpersonable => {
+                "the user is an administrator, or a member of an organization that does not allow impersonation"
+            }
+            Self::ImpersonatorRefused => {
+                "the impersonator needs the role sys:tenant-impersonator, and a live browser session with MFA"
+            }
             Self::DirectoryOnly => "the user logs in at their directory only",
             Self::SsoOnly => "the user logs in at their identity provider only",
             Self::OrganizationAccount => {
@@ -211,6 +226,7 @@ impl AccessRefusal {
             Self::MethodClosed | Self::DirectoryOnly | Self::SsoOnly => Code::ProviderNotAllowed,
             Self::UserDisabled => Code::AccountDisabled,
             Self::UserLocked => Code::AccountLocked,
+            Self::UserNotImpersonable | Self::ImpersonatorRefused => Code::ImpersonationRefused,
             Self::Expired
             | Self::OrganizationAccount
             | Self::NotAllowed
@@ -242,6 +258,8 @@ impl From<AccessRefusal> for Error {
         match refusal {
             AccessRefusal::DirectoryOnly
             | AccessRefusal::SsoOnly
+            | AccessRefusal::UserNotImpersonable
+            | AccessRefusal::ImpersonatorRefused
             | AccessRefusal::OrganizationAccount
             | AccessRefusal::NotAllowed
             | AccessRefusal::ApiNotAllowed

@@ -34,7 +34,7 @@ pub struct Requester {
 }
 
 impl Requester {
-    fn of_job() -> Self {
+    pub(crate) fn of_job() -> Self {
         Self {
             request_id: "job".to_owned(),
             ip: IpAddr::from([0; 4]),

@@ -127,6 +127,8 @@ impl Drop for SessionListener {
 /// Types and fields are listed, so that a new one reaches no application by accident.
 fn visible_part(event: &TenantEvent, session: &LiveTokenSession) -> Option<Value> {
     let is_visible = match EventType::parse(&event.type_name)? {
+        // It only learns of its own end.
+        _ if session.is_impersonation => false,
         EventType::UserLocked | EventType::FactorAdded | EventType::FactorRemoved => true,
         EventType::FactorUsed | EventType::LoginNewDevice => {
             session.is_owner || event.client_id.as_ref() == Some(&session.client_id)

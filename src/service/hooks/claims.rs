@@ -66,6 +66,7 @@ impl HookCaller {
             "client_id": client.client_id.as_str(),
             "scope": Vec::from_iter(grant.scope().iter().map(ScopeName::as_str)),
             "amr": grant.amr(),
+            "impersonator_id": grant.impersonator().map(|by| by.id),
             "organization": organization,
             "user": {
                 "id": user.id.to_string(),
@@ -93,6 +94,6 @@ pub(crate) fn apply_failure_rule(tenant: &Tenant, why: &str) -> Result<HookValue
     if hook.is_some_and(|hook| hook.on_failure == ClaimsFailureRule::Omit) {
         return Ok(HookValues::new());
     }
-    let detail = "settings.hooks.claims gave no valid response in time; try again later";
+    let detail = "settings.hooks.claims has failed; try again later, and see the log line `a hook has failed` for the cause";
     Err(Error::new(Code::ClaimsUnavailable).detail(detail).context(why))
 }

@@ -8,6 +8,7 @@ use hellojohn_crypto::api_key::ApiKeySecret;
 use hellojohn_crypto::jwt::{AccessClaims, KeyConfirmation};
 use hellojohn_crypto::opaque_token::OpaqueToken;
 use hellojohn_domain::accounts::user::User;
+use hellojohn_domain::login::first_factor::is_impersonation;
 use hellojohn_domain::oauth::consent::join_scopes;
 use serde::Serialize;
 use serde_json::{Map, Value};
@@ -94,6 +95,13 @@ pub struct Introspection {
     /// Roles, permissions and the like, where the token has them.
     #[serde(flatten)]
     pub rights: Map<String, Value>,
+}
+
+impl Introspection {
+    /// In an exchanged token, `act` names a client instead.
+    pub fn impersonator_id(&self) -> Option<&str> {
+        self.rights.get("act").filter(|_| is_impersonation(&self.amr))?.get("sub")?.as_str()
+    }
 }
 
 impl OAuthService {

@@ -6,12 +6,15 @@
 //!
 //! A session that is idle or has expired is ended like a live one, because its applications may still be logged in.
 //!
+//! The logout of an impersonation ends only that. The impersonator's own session stays.
+//!
 //! Some applications call this address themselves, without the browser's cookie. Then the ID token is all there is.
 //! ID tokens stand in addresses and logs, so it counts only until it expires, and ends only the session in its `sid`.
 
 use hellojohn_control::documents::{RedirectKind, ResponseMode};
 use hellojohn_control::{ClientId, Slug, TenantEntry};
 use hellojohn_crypto::cookie_tokens::CookieTokens;
+use hellojohn_crypto::opaque_token::OpaqueToken;
 use hellojohn_domain::accounts::user::{User, UserId};
 use hellojohn_domain::sessions::browser_session::BrowserSession;
 use hellojohn_domain::sessions::refresh_token::FamilyId;
@@ -35,6 +38,8 @@ pub struct LogoutInput<'a> {
     pub params: &'a Params,
     /// The sessions in the browser's cookie.
     pub sessions: &'a CookieTokens,
+    /// The browser's cookie of an impersonation.
+    pub impersonation: Option<&'a OpaqueToken>,
     /// Whether the user has confirmed the logout on our page.
     pub confirmed: bool,
     /// Whether a browser says that it opens a page. Without a cookie, only this tells it from an application's server.
@@ -89,6 +94,15 @@ impl OAuthService {
         let (left, kept) = sessions.split_off(hosted.as_ref().map(PageTenant::slug));
         let mut back = hosted.as_ref().and_then(|hosted| post_logout_location(hosted, params));
         let lost = back.is_none() && params.get("post_logout_redirect_uri").is_some();
+        if let Some(page) = &hosted
+            && let Some((user, sid)) =
+                Box::pin(self.find_impersonation_to_end(asked, page, hint.as_ref())).await?
+        {
+            self.0.sessions.end_impersonation(requester, page.document(), (user, sid)).await?;
+            self.0.stores.until_clients_know(page.slug(), sid, None).await;
+            let kept = sessions.clone();
+            return Ok(LogoutOutcome { hosted, ask: None, locale: None, ended: true, back, lost, kept });
+        }
         let certain = confirmed
             || match (&session, &hint) {
                 (None, _) => true,
@@ -121,6 +135,26 @@ impl OAuthService {
         let ask = user.as_ref().map(|user| user.label().to_owned());
         let locale = user.and_then(|user| user.locale);
         Ok(LogoutOutcome { hosted, ask, locale, ended: false, back, lost, kept })
+    }
+
+    /// The user and the session of the impersonation that the ID token names. Without one, that of the cookie at the named client.
+    async fn find_impersonation_to_end(
+        &self,
+        asked: &LogoutInput<'_>,
+        page: &PageTenant,
+        hint: Option<&LogoutHint>,
+    ) -> Result<Option<(UserId, FamilyId)>> {
+        if let Some(hint) = hint {
+            return Ok(hint.impersonation());
+        }
+        let view = self.0.plane.view();
+        let Some(((entry, client), cookie)) =
+            view.tenant(page.slug()).zip(page.client()).zip(asked.impersonation)
+        else {
+            return Ok(None);
+        };
+        let found = self.0.sessions.find_impersonation((entry, client), cookie).await?;
+        Ok(found.map(|(record, ..)| (record.user_id, record.id)))
     }
 
     /// Ends the session that a valid ID token names, for a request whose cookie names none. Returns its tenant, user and `sid`.

@@ -114,6 +114,11 @@ impl PageTenant {
         }
     }
 
+    /// Whether any application allows impersonation.
+    pub fn offers_impersonation(&self) -> bool {
+        self.entry.clients.values().any(|client| client.impersonation)
+    }
+
     /// The display name of a client of the tenant.
     pub fn client_name(&self, client_id: &ClientId) -> Option<&str> {
         self.entry.clients.get(client_id).map(|client| client.name.as_str())

@@ -134,7 +134,10 @@ impl OAuthService {
         let Ok(claims) = self.0.authenticator.verify(token) else { return Ok(()) };
         let (tenant, client) =
             (tenant_client.entry.tenant.slug.as_str(), tenant_client.client.client_id.as_str());
-        if claims.tid != tenant || claims.client_id != client {
+        if claims.tid != tenant
+            || claims.client_id != client
+            || self.0.sessions.end_impersonation_of_token(requester, token).await?
+        {
             return Ok(());
         }
         let mut work = self.0.stores.begin(&tenant_client.entry.tenant).await?;

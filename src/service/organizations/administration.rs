@@ -30,6 +30,7 @@ use super::own_organizations::slug_with_ending;
 use super::{
     LastOwner, LockedOrganization, OrganizationService, organization_not_found, organization_settings,
 };
+use crate::access::check_impersonation_format;
 use crate::accounts::lookup::{find_user, lock_user};
 use crate::accounts::setup_owners::check_makes_no_setup_owner;
 use crate::audit::{AdminAction, AdminEvent, Administrator};
@@ -132,6 +133,9 @@ impl OrganizationService {
             }
             if patch.max_members.as_set().is_some() || patch.self_service_sso.as_set() == Some(&true) {
                 check_self_service_format(self.0.plane.view().format())?;
+            }
+            if patch.allow_impersonation.as_set() == Some(&false) {
+                check_impersonation_format(&self.0.plane.view())?;
             }
             if patch.logo_url.as_set().is_some() && self.0.plane.view().format() < BRANDING_FORMAT {
                 let why =
@@ -353,6 +357,9 @@ fn patched(before: &Organization, patch: &OrganizationPatch) -> Organization {
     rule.apply_option(&mut after.require);
     patch.self_service_sso.clone().apply_or_default(&mut after.self_service_sso);
     patch.max_members.clone().apply_option(&mut after.max_members);
+    if !patch.allow_impersonation.is_keep() {
+        after.allow_impersonation = patch.allow_impersonation.as_set() != Some(&false);
+    }
     patch.logo_url.clone().map(|url| pasted::trim(&url).to_owned()).apply_option(&mut after.logo_url);
     match &patch.custom {
         Patch::Keep => {}

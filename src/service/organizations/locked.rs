@@ -106,6 +106,7 @@ impl<'a> LockedOrganization<'a> {
             ("custom", changed.custom != before.custom),
             ("self_service_sso", changed.self_service_sso != before.self_service_sso),
             ("max_members", changed.max_members != before.max_members),
+            ("allow_impersonation", changed.allow_impersonation != before.allow_impersonation),
             ("logo_url", changed.logo_url != before.logo_url),
         ];
         let fields = Vec::from_iter(fields.into_iter().filter(|(_, differs)| *differs).map(|(name, _)| name));

@@ -7,6 +7,7 @@ use hellojohn_store::pg::upkeep::bulk_tasks::BulkTask;
 
 use super::locked::lasting_sources;
 use super::{LockedOrganization, MemberSession, OrganizationService, organization_settings};
+use crate::access::check_impersonation_format;
 use crate::audit::{AdminAction, AdminEvent};
 use crate::{Code, Error, Result};
 
@@ -58,21 +59,49 @@ impl OrganizationService {
         named: &OrganizationRef,
         name: &str,
     ) -> Result<()> {
-        let (tenant, object) = (&session.login.entry.tenant, named.to_string());
-        let event = AdminEvent::of_tenant(&session.by, AdminAction::EditOrganization, &tenant.slug);
-        let renamed: Result<()> = Box::pin(async {
-            let mut work = self.0.stores.begin(tenant).await?;
-            let locked = self.lock_as_owner(&mut work, session, named).await?;
-            if !organization_settings(tenant)?.owners_edit {
+        self.edit_as_owner(session, named, |organization| {
+            if !organization_settings(&session.login.entry.tenant)?.owners_edit {
                 return Err(closed_to_owners("rename", "ownersEdit"));
             }
-            let changed =
-                Organization { name: pasted::trim(name).to_owned(), ..locked.organization().clone() };
+            Ok(Organization { name: pasted::trim(name).to_owned(), ..organization })
+        })
+        .await
+    }
+
+    /// Opts the organization out of impersonation, or in again. Every owner may, also without `ownersEdit`.
+    ///
+    /// # Errors
+    /// `upgrade_pending`; those of [`Self::read_owned_organization`].
+    pub async fn set_own_impersonation(
+        &self,
+        session: &MemberSession,
+        named: &OrganizationRef,
+        allow_impersonation: bool,
+    ) -> Result<()> {
+        check_impersonation_format(&self.0.plane.view())?;
+        self.edit_as_owner(session, named, |organization| {
+            Ok(Organization { allow_impersonation, ..organization })
+        })
+        .await
+    }
+
+    async fn edit_as_owner(
+        &self,
+        session: &MemberSession,
+        named: &OrganizationRef,
+        edit: impl FnOnce(Organization) -> Result<Organization> + Send,
+    ) -> Result<()> {
+        let (tenant, object) = (&session.login.entry.tenant, named.to_string());
+        let event = AdminEvent::of_tenant(&session.by, AdminAction::EditOrganization, &tenant.slug);
+        let edited: Result<()> = Box::pin(async {
+            let mut work = self.0.stores.begin(tenant).await?;
+            let locked = self.lock_as_owner(&mut work, session, named).await?;
+            let changed = edit(locked.organization().clone())?;
             let stored = locked.update(&mut work, changed).await?;
             self.0.stores.commit_with_audit(work, &[event.to(stored.slug.as_str())]).await
         })
         .await;
-        self.0.stores.audit_refusal(&event.to(&object), renamed).await
+        self.0.stores.audit_refusal(&event.to(&object), edited).await
     }
 
     /// # Errors

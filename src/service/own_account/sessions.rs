@@ -1,10 +1,12 @@
 //! List one's own sessions, and end one of them or all others.
 
+use hellojohn_api::operations::impersonations::ImpersonationBody;
 use hellojohn_domain::sessions::refresh_token::{FamilyId, RevocationReason, Session};
 
 use super::{OwnAccountService, event};
 use crate::accounts::{LogoutCause, end_logins};
 use crate::audit::{AccountAction, AccountEvent, Requester};
+use crate::sessions::impersonation::read_impersonations;
 use crate::{Code, Principal, Result};
 
 impl OwnAccountService {
@@ -22,6 +24,15 @@ impl OwnAccountService {
         let sessions = work.sessions().of_user(token_user.user, self.0.clock.now(), after, limit).await?;
         work.rollback();
         Ok(sessions)
+    }
+
+    /// The newest impersonations of the caller's account.
+    ///
+    /// # Errors
+    /// `invalid_token`, `storage_unavailable`.
+    pub async fn list_own_impersonations(&self, principal: &Principal) -> Result<Vec<ImpersonationBody>> {
+        let (token_user, mut work) = self.begin(principal).await?;
+        read_impersonations(&mut work, token_user.user).await
     }
 
     /// Ends a session, which may be the caller's own. Its tokens are revoked at once. A browser session takes the grants with it that

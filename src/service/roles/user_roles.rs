@@ -3,7 +3,7 @@
 
 use hellojohn_api::operations::rbac::RolesAnswer;
 use hellojohn_control::documents::TenantRole;
-use hellojohn_control::format::{APPLICATIONS_FORMAT, FIRST_FORMAT, PRODUCTS_FORMAT};
+use hellojohn_control::format::{APPLICATIONS_FORMAT, FIRST_FORMAT, IMPERSONATION_FORMAT, PRODUCTS_FORMAT};
 use hellojohn_control::{Reject, Slug, TenantEntry, View};
 use hellojohn_domain::accounts::user::UserId;
 use hellojohn_domain::roles::role::Role;
@@ -18,7 +18,7 @@ use crate::{AdminTask, Code, Error, Result};
 /// Most roles that an administrator can give a user. Groups do not count.
 pub(crate) const MAX_ROLES: usize = 64;
 const RESERVED_ROLES: &str = "names that begin with sys: are reserved: sys:admin is for the tenants of ADMIN_TENANTS; \
-    sys:tenant-admin, sys:tenant-users, sys:tenant-support and sys:tenant-auditor are for all others";
+    sys:tenant-admin, sys:tenant-users, sys:tenant-support, sys:tenant-auditor and sys:tenant-impersonator are for all others";
 
 impl RoleService {
     /// The roles of an account, ordered by name.
@@ -132,6 +132,7 @@ pub(crate) fn check_known_to_all(view: &View, roles: &[Role]) -> Result<()> {
 fn format_of_role(role: &Role) -> u16 {
     match role.in_tenant() {
         Some(TenantRole::Users) => PRODUCTS_FORMAT,
+        Some(TenantRole::Impersonator) => IMPERSONATION_FORMAT,
         None if role.is_known_to_first_release() => FIRST_FORMAT,
         Some(_) | None => APPLICATIONS_FORMAT,
     }

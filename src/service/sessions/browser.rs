@@ -24,7 +24,8 @@ use hellojohn_store::pg::sessions::browser_sessions::{SessionWithUser, UnlockedR
 use uuid::Uuid;
 
 use crate::access::{
-    AccessPoint, AccessRequest, AccountFacts, AllowedGrant, FactSource, Grant, GrantWidening,
+    AccessPoint, AccessRequest, AccountFacts, AllowedGrant, FactSource, Grant, GrantWidening, idle_limit,
+    is_idle,
 };
 use crate::audit::{AccountEvent, Requester};
 use crate::delivery::mail::SendingAccount;
@@ -137,10 +138,6 @@ impl BrowserUser {
 
 fn own_lifetime(tenant: &Tenant, seconds_of: fn(&SessionLifetimes) -> Option<u32>) -> Option<Duration> {
     tenant.settings.sessions.as_ref().and_then(seconds_of).map(|seconds| Duration::from_secs(seconds.into()))
-}
-
-fn idle_limit(tenant: &Tenant) -> Option<Duration> {
-    own_lifetime(tenant, |own| own.idle_seconds)
 }
 
 impl Sessions {
@@ -429,8 +426,7 @@ impl Sessions {
             return Ok(None);
         };
         let login = BrowserUser { session, user, at: self.0.clock.now(), ip };
-        if idle_limit(&entry.tenant).is_some_and(|limit| login.at.since(login.session.last_used_at) >= limit)
-        {
+        if is_idle(&entry.tenant, &login.session, login.at) {
             return Ok(None);
         }
         let request = login.access_request(AccessPoint::AccountPages, &entry, client.as_deref());

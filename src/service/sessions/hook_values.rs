@@ -22,16 +22,23 @@ pub(crate) fn uses_hook(entry: &TenantEntry, client: &Client, grant: &AllowedGra
 }
 
 impl Sessions {
-    /// For a grant that [`uses_hook`].
+    /// For a grant that [`uses_hook`]. Only values with a claim are kept, because users can export what their sessions store.
     ///
     /// # Errors
     /// `claims_unavailable`, `storage_unavailable`.
-    pub(crate) async fn fetch_hook_values(&self, request: ClaimsRequest<'_>) -> Result<HookValues> {
+    pub(crate) async fn fetch_hook_values(
+        &self,
+        entry: &TenantEntry,
+        request: ClaimsRequest<'_>,
+    ) -> Result<HookValues> {
         Box::pin(async move {
             if self.administers_without_scope(request).await? {
                 return Ok(HookValues::new());
             }
-            self.0.hooks.fetch_values(request).await
+            let mut values = self.0.hooks.fetch_values(request).await?;
+            let claims = RightsClaims::of(entry, request.client, request.grant.scope());
+            values.retain(|name, _| claims.of_hook().any(|(_, mapped)| mapped == name));
+            Ok(values)
         })
         .await
     }

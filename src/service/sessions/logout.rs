@@ -31,7 +31,12 @@ impl Sessions {
     /// # Errors
     /// `storage_unavailable`: some of it may not have ended; repeat the request.
     pub async fn logout(&self, requester: &Requester, logout: &LogoutTokens) -> Result<()> {
-        let bearer = logout.bearer.as_ref();
+        let mut bearer = logout.bearer.as_ref();
+        if let Some(token) = bearer
+            && self.end_impersonation_of_token(requester, token.expose()).await?
+        {
+            bearer = None;
+        }
         let access = bearer.and_then(|token| self.0.authenticator.read_token_user(token.expose()).ok());
         let refresh: Vec<OpaqueToken> = logout
             .refresh_tokens

@@ -12,6 +12,8 @@
 //!
 //! `api_keys` starts and checks API keys. A user's key is a token family without refresh tokens.
 //!
+//! `impersonation` has the browser sessions in which support acts as a user.
+//!
 //! It may use `accounts`, `factors`, `hooks`, `delivery`, `tokens` and `access`. Must never check a first factor; `login/` does
 //! that.
 
@@ -19,6 +21,7 @@ pub(crate) mod api_key_terms;
 pub(crate) mod api_keys;
 pub(crate) mod browser;
 pub(crate) mod hook_values;
+pub(crate) mod impersonation;
 mod logout;
 mod new_token;
 pub(crate) mod presented_token;
@@ -33,6 +36,7 @@ use hellojohn_domain::runtime::opaque_arc::OpaqueArc;
 
 pub use self::api_keys::offers_api_keys;
 pub use self::browser::{BrowserUser, NewBrowserSession};
+pub use self::impersonation::OpenedImpersonation;
 pub use self::logout::LogoutTokens;
 pub use self::refresh::{AuthenticatedRefresh, RefreshRequest};
 pub use self::start::NewSession;

@@ -247,7 +247,7 @@ impl Sessions {
         }
         let request =
             ClaimsRequest { requester, trigger: ClaimsTrigger::Refresh, tenant, client, user, grant };
-        *supplied = Some((organization, self.fetch_hook_values(request).await?));
+        *supplied = Some((organization, self.fetch_hook_values(entry, request).await?));
         Ok(None)
     }
 

@@ -225,7 +225,7 @@ impl Sessions {
             let (tenant, trigger) = (&entry.tenant, ClaimsTrigger::Login);
             let request =
                 ClaimsRequest { requester, trigger, tenant, client, user: &new.user, grant: &grant };
-            let values = self.fetch_hook_values(request).await;
+            let values = self.fetch_hook_values(entry, request).await;
             let mut work = self.0.stores.begin(tenant).await?;
             let is_live = match &values {
                 Ok(values) => work.refresh_tokens().store_hook_values(id, values).await?,
@@ -250,7 +250,7 @@ impl Sessions {
     /// The scope that a client gets by a login for tokens, where no consent page is shown. A client that users type their
     /// password into gets its whole scope, because it could do anything with the password. After a login at a provider, or with
     /// `require_consent`, a client gets only what the user granted before or need not be asked for.
-    async fn keep_consented_scopes(
+    pub(crate) async fn keep_consented_scopes(
         &self,
         work: &mut UnitOfWork,
         client: &Client,
@@ -365,7 +365,8 @@ impl Sessions {
             ..self.new_family((entry, client), &user, &grant, kind, now)
         };
         let terms = NewTokenTerms { view, entry, client, family: &family, scope: grant.scope(), now };
-        let (token, kept) = may_refresh(client).then(|| self.make_first_token(&terms)).transpose()?.unzip();
+        let refreshes = may_refresh(client) && !grant.is_impersonation();
+        let (token, kept) = refreshes.then(|| self.make_first_token(&terms)).transpose()?.unzip();
         let allowed = grant.for_token(entry, client, &target)?;
         let rights = RightsClaims::of(entry, client, allowed.scope());
         let role_claims = RoleClaims::default();

@@ -451,6 +451,9 @@ impl TokenIssuer {
             .allowed
             .organization()
             .map(|_| grant.role_claims.clone().with_organization_of(grant.allowed));
+        let mut rights =
+            grant.rights.of_access_token(grant.user, of_member.as_ref().unwrap_or(grant.role_claims));
+        rights.extend(grant.allowed.impersonator().map(|by| (ACT_CLAIM.to_owned(), json!(by))));
         AccessClaims {
             iss: grant.view.issuer_of(grant.entry),
             sub: subjects::subject_for(grant.entry, grant.client, grant.user),
@@ -470,7 +473,7 @@ impl TokenIssuer {
             auth_time: (!grant.allowed.is_api_key()).then(|| grant.family.auth_time.secs()),
             cnf: grant.family.dpop_jkt.clone().map(|jkt| KeyConfirmation { jkt }),
             custom: self.admin_claims(grant),
-            rights: grant.rights.of_access_token(grant.user, of_member.as_ref().unwrap_or(grant.role_claims)),
+            rights,
         }
     }
 

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use hellojohn_control::documents::{ClaimSource, Client, ClientOrganizations, OrganizationField, UserField};
 use hellojohn_control::{ScopeName, TenantEntry};
+use hellojohn_crypto::jwt::ACT_CLAIM;
 use hellojohn_domain::accounts::user::User;
 use hellojohn_domain::roles::held_roles::service_roles;
 use serde_json::{Map, Value};
@@ -171,7 +172,10 @@ impl<'a> RightsClaims<'a> {
             _ => in_access_token.get(name).cloned(),
         };
         let claims = self.claims.iter().filter(|(_, claim)| !claim.only_for_apis);
-        claims.filter_map(|(name, claim)| Some(((*name).to_owned(), value(name, claim.source)?))).collect()
+        let values =
+            claims.filter_map(|(name, claim)| Some(((*name).to_owned(), value(name, claim.source)?)));
+        // No setting removes the impersonator.
+        values.chain(in_access_token.get(ACT_CLAIM).map(|act| (ACT_CLAIM.to_owned(), act.clone()))).collect()
     }
 }
 

@@ -173,7 +173,7 @@ fn surely_has(user: &User, method: &FirstFactor) -> bool {
     match method {
         FirstFactor::Password => user.password_hash.is_some(),
         FirstFactor::Provider(_) | FirstFactor::Directory(_) => true,
-        FirstFactor::Passkey | FirstFactor::MailCode => false,
+        FirstFactor::Passkey | FirstFactor::MailCode | FirstFactor::Impersonation => false,
     }
 }
 

@@ -1,4 +1,4 @@
-//! Removes expired roles, and disables expired accounts.
+//! Removes expired roles, disables expired accounts, and ends the impersonations that are over.
 //!
 //! The access decision ignores what has expired, so no right waits for the removal. The removal adds the events, the audit rows
 //! and the logout notices.
@@ -49,11 +49,12 @@ impl UserService {
         if !all_nodes_know_expiry(&self.0.plane.view()) {
             return Ok(());
         }
-        let (names, mut first) = (database.tenants_with_expired_access(self.0.clock.now()).await?, Ok(()));
+        let mut first = Box::pin(self.0.login.sessions().end_closed_impersonations(database)).await;
+        let names = database.tenants_with_expired_access(self.0.clock.now()).await?;
         if names.is_empty() {
-            return Ok(());
+            return first;
         }
-        let Some(now) = clock.deletion_time(database).await? else { return Ok(()) };
+        let Some(now) = clock.deletion_time(database).await? else { return first };
         for name in names {
             let entry = Slug::parse(&name).ok().and_then(|slug| self.0.plane.view().tenant(&slug).cloned());
             let Some(entry) = entry.filter(|entry| self.0.stores.is_home(database, &entry.tenant)) else {

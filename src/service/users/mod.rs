@@ -21,6 +21,7 @@ mod edit;
 mod expiry;
 mod export;
 mod history;
+mod impersonations;
 mod import;
 mod invite;
 mod links;

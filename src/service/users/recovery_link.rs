@@ -5,6 +5,7 @@ use hellojohn_control::Slug;
 use hellojohn_control::format::CLAIMS_FORMAT;
 use hellojohn_domain::accounts::user::{UserId, UserStatus};
 use hellojohn_domain::delivery::mail::MailKind;
+use hellojohn_domain::sessions::refresh_token::Authentication;
 
 use super::UserService;
 use crate::accounts::lookup::lock_user;
@@ -43,7 +44,7 @@ impl UserService {
             let detail = "older nodes do not know recovery links; make one when the upgrade is complete";
             return Err(Error::new(Code::UpgradePending).detail(detail));
         }
-        if !self.has_recent_login(caller).await? {
+        if self.find_recent_login(caller).await?.is_none() {
             let detail = "a recovery link needs your own login of the last ten minutes, with every factor: log in again";
             return Err(Error::new(Code::ReauthenticationRequired).detail(detail));
         }
@@ -60,15 +61,17 @@ impl UserService {
         Ok(NewRecoveryLink { link: link.into(), expires_at, notified })
     }
 
-    /// A service account and a break-glass token have no login.
-    async fn has_recent_login(&self, caller: &Principal) -> Result<bool> {
-        let Ok(token_user) = token_user_of(caller) else { return Ok(false) };
+    /// The caller's login, if it is recent and has shown every factor. A service account and a break-glass token have none.
+    pub(super) async fn find_recent_login(&self, caller: &Principal) -> Result<Option<Authentication>> {
+        let Ok(token_user) = token_user_of(caller) else { return Ok(None) };
         let entry = self.0.plane.view().tenant(&token_user.tenant).cloned().ok_or(Code::InvalidToken)?;
         let mut work = self.0.stores.read(&entry.tenant).await?;
         let login = self.0.factors.session_authentication(&mut work, &token_user, self.0.clock.now()).await?;
         let user = work.users().find_by_id(token_user.user).await?.ok_or(Code::InvalidToken)?;
         // The check takes a connection of its own.
         work.commit().await?;
-        self.0.factors.is_recent_full_login(&entry.tenant, &user, &login.amr, login.auth_time).await
+        let is_recent =
+            self.0.factors.is_recent_full_login(&entry.tenant, &user, &login.amr, login.auth_time).await?;
+        Ok(is_recent.then_some(login))
     }
 }

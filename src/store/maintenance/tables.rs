@@ -28,6 +28,7 @@ pub(super) const COPIED: &[&str] = &[
     "bulk_changes",
     "consents",
     "terms_acceptances",
+    "impersonations",
     "last_uses",
     "last_use_positions",
     "identities",

@@ -8,6 +8,7 @@ mod api_key_rows;
 mod audience_rows;
 mod dpop_rows;
 mod drivers;
+mod impersonation_rows;
 mod moved_rows;
 mod native_rows;
 mod organization_rows;
@@ -76,7 +77,10 @@ fn reasons() -> impl Iterator<Item = Reason> {
         .chain(
             AccessRefusal::ALL
                 .into_iter()
-                .filter(|refusal| !organization_rows::REFUSALS.contains(refusal))
+                .filter(|refusal| {
+                    !organization_rows::REFUSALS.contains(refusal)
+                        && !impersonation_rows::REFUSALS.contains(refusal)
+                })
                 .map(Reason::Refusal),
         )
         .chain([Reason::LinkRemoved])
@@ -99,6 +103,8 @@ fn is_open(method: &FirstFactor, point: AccessPoint, reason: Reason) -> bool {
         | AccessRefusal::MethodClosed
         | AccessRefusal::UserDisabled
         | AccessRefusal::UserLocked
+        | AccessRefusal::UserNotImpersonable
+        | AccessRefusal::ImpersonatorRefused
         | AccessRefusal::DirectoryOnly => false,
         AccessRefusal::ClientDisabled => matches!(point, AccountPages | Console),
         AccessRefusal::OrganizationAccount
@@ -126,7 +132,11 @@ fn is_open(method: &FirstFactor, point: AccessPoint, reason: Reason) -> bool {
         AccessRefusal::RegistrationUnconfirmed => matches!(point, BrowserLogin | AccountPages),
         AccessRefusal::EmailUnverified => !matches!(point, Authorize | CodeExchange | Saml),
         // The user sets MFA up on the account pages, and needs a session for that.
-        AccessRefusal::MfaRequired => method.is_two_factors() || matches!(point, AccountPages | BrowserLogin),
+        AccessRefusal::MfaRequired => {
+            method.is_two_factors()
+                || *method == FirstFactor::Impersonation
+                || matches!(point, AccountPages | BrowserLogin)
+        }
         AccessRefusal::NoAdministrator => !matches!(point, AdminApi | Console),
     }
 }
@@ -166,6 +176,7 @@ fn email_of(method: &FirstFactor) -> &'static str {
         FirstFactor::Directory(_) => "ada.lee@corp.example",
         FirstFactor::Passkey => "passkey@example.com",
         FirstFactor::MailCode => "code@example.com",
+        FirstFactor::Impersonation => "impersonated@example.com",
     }
 }
 
@@ -410,7 +421,7 @@ impl Matrix {
                     .post("/v1/auth/social/exchange", &json!({"code": code, "code_verifier": VERIFIER}))
                     .await
             }
-            FirstFactor::Passkey | FirstFactor::MailCode => return None,
+            FirstFactor::Passkey | FirstFactor::MailCode | FirstFactor::Impersonation => return None,
         };
         Some(answer.json()["access_token"].is_string())
     }
@@ -519,6 +530,9 @@ impl Matrix {
                     FirstFactor::Directory(name) => json!({"directories": {name: {"enabled": !holds}}}),
                     FirstFactor::Passkey => json!({"passkeys": {"enabled": !holds}}),
                     FirstFactor::MailCode => json!({"logins": {"mailCode": !holds}}),
+                    FirstFactor::Impersonation => {
+                        return world.put_client("acme", "web", json!({"impersonation": !holds})).await;
+                    }
                 };
                 tenant(json!({"settings": settings})).await;
             }
@@ -560,6 +574,16 @@ impl Matrix {
             | AccessRefusal::OrganizationNotChosen
             | AccessRefusal::OrganizationLoginOnly
             | AccessRefusal::MailboxProofRequired => unreachable!("these have rows of their own"),
+            AccessRefusal::ImpersonatorRefused => {
+                let lose =
+                    "UPDATE user_roles SET expires_at = '2000-01-01' WHERE role = 'sys:tenant-impersonator'";
+                sql(lose, "UPDATE user_roles SET expires_at = NULL").await;
+            }
+            AccessRefusal::UserNotImpersonable => {
+                let (id, change) =
+                    (world.id_of(email_of(method)).await, if holds { "add" } else { "remove" });
+                world.change_role(&world.root(), &id, json!({change: [AUDITOR]})).await;
+            }
             AccessRefusal::NoAdministrator => {
                 let (id, change) =
                     (world.id_of(email_of(method)).await, if holds { "remove" } else { "add" });
@@ -637,8 +661,11 @@ async fn every_login_method_meets_every_access_point_with_every_reason_to_refuse
 
 /// Checks the rows of the directory, or without one those of all other login methods.
 pub(crate) async fn check_rows(ldap: Option<&OpenLdap>) {
-    let mut methods =
-        Vec::from(every!(FirstFactor: Password, Provider("corp"), Directory("ldap"), Passkey, MailCode));
+    let mut methods = Vec::from(
+        every!(FirstFactor: Password, Provider("corp"), Directory("ldap"), Passkey, MailCode, Impersonation),
+    );
+    // It has rows of its own, because it opens few places.
+    methods.retain(|method| *method != FirstFactor::Impersonation);
     methods.retain(|method| matches!(method, FirstFactor::Directory(_)) == ldap.is_some());
     let matrix = Box::pin(Matrix::new(ldap, &methods)).await;
     let mut wrong = Box::pin(matrix.wrong_audience_cells(&methods)).await;

@@ -8,6 +8,7 @@ mod demanded_password;
 pub(crate) mod forward_auth;
 mod grants;
 mod guards;
+pub(crate) mod impersonation;
 mod large_lists;
 mod login_rules;
 pub(crate) mod lost_access;

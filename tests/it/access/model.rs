@@ -8,6 +8,7 @@
 //! - no account has a role without its source, has lost a proven factor, or is active although it is blocked (`accounts`);
 //! - no user has made an account while the registration hook refuses (`stage`);
 //! - no owner has proven a domain, changed a provider or suspended its enforcement without the right to (`self_service`);
+//! - no impersonation is live that should not be, and none opens more than its application (`impersonations`);
 //! - no credential was given that the model refuses, or with wider terms (`grants`);
 //! - no credential opens more than the model allows, and none that has ended is back (`rights`).
 //!
@@ -23,7 +24,7 @@ mod derivations;
 mod enforcement;
 mod facts;
 mod grants;
-mod imports;
+mod impersonations;
 mod joining;
 mod logins;
 mod machines;
@@ -105,6 +106,14 @@ async fn scenes_create_no_account_that_the_registration_hook_refuses() {
 }
 
 #[tokio::test]
+async fn scenes_of_impersonation_give_exactly_what_the_model_does() {
+    let scenes = scenes::scenes_of_impersonation();
+    let played = Box::pin(play(&scenes, Agreement::Exact)).await;
+    let coverage = played.unwrap_or_else(|failure| panic!("{}", failure.report(&scenes.concat())));
+    assert!(coverage.fruitful.contains(&Action::Support(impersonations::SupportStep::Impersonate)));
+}
+
+#[tokio::test]
 async fn scenes_of_self_service_give_exactly_what_the_model_does() {
     for scenes in [scenes::scenes_of_domains(), scenes::scenes_of_enforcement()] {
         if let Err(failure) = Box::pin(play(&scenes, Agreement::Exact)).await {
@@ -122,6 +131,7 @@ async fn random_orders_of_each_scene_let_no_actor_reach_more_than_the_model_allo
         scenes::scenes_of_accounts(),
         scenes::scenes_of_own_screens(),
         [scenes::scenes_of_backend(), scenes::scenes_of_registration_hook()].concat(),
+        scenes::scenes_of_impersonation(),
         [scenes::scenes_of_domains(), scenes::scenes_of_enforcement()].concat(),
     ];
     for scenes in others.into_iter().chain(vec![scenes::scenes_of_confinement(); ORDERS]) {

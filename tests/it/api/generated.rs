@@ -12,7 +12,8 @@ use crate::openapi::requests::{RequestParameters, TENANT};
 use crate::world::{TestAnswer, World, text_of};
 
 /// Operations whose examples are refused, because they need something that no example can have.
-const REFUSED: [(&str, &str); 72] = [
+const REFUSED: [(&str, &str); 73] = [
+    ("startImpersonation", "impersonation_refused"),
     ("startSocialLogin", "provider_not_allowed"),
     ("finishSocialLogin", "invalid_login_state"),
     ("exchangeSocialLogin", "invalid_login_code"),

@@ -335,3 +335,20 @@ async fn a_token_tells_its_organization_with_the_present_roles() {
     );
     world.end().await;
 }
+
+#[tokio::test]
+async fn a_token_tells_who_impersonates_its_user() {
+    let (mailing, support, ada) = Box::pin(crate::access::impersonation::set_up()).await;
+    let node = GrpcNode::start(&mailing.world.services).await;
+    let mut sam = support.log_in(&mailing.world).await;
+    let own = sam.access_token().await;
+    sam.start(&ada, "app").await;
+    let gateway = basic("gateway", crate::access::impersonation::GATEWAY);
+    for (token, expected) in
+        [(own, [support.id.as_str(), ""]), (sam.access_token().await, [&ada, &support.id])]
+    {
+        let told = node.verify_as(&[("authorization", &gateway)], &token, "").await.unwrap();
+        assert_eq!([told.sub, told.impersonator_id], expected);
+    }
+    mailing.end().await;
+}

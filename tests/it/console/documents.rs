@@ -107,6 +107,12 @@ fn special(path: &str, is_client: bool, world: &World) -> Vec<(&'static str, Str
             ("settings.hooks.registration.url", "https://old.example"),
             ("settings.hooks.registration.secret", HOOK_SECRET),
         ]),
+        "settings.hooks.claims.url" => pairs(&[("settings.hooks.claims.secret", HOOK_SECRET)]),
+        "settings.hooks.claims.secret" => pairs(&[("settings.hooks.claims.url", "https://old.example")]),
+        "settings.hooks.claims.onFailure" => pairs(&[
+            ("settings.hooks.claims.url", "https://old.example"),
+            ("settings.hooks.claims.secret", HOOK_SECRET),
+        ]),
         "settings.botProtection.kind" => pairs(&[
             ("settings.botProtection.siteKey", "site"),
             ("settings.botProtection.secretKey", "secret"),

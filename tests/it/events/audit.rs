@@ -240,6 +240,8 @@ async fn every_change_of_somebodys_account_is_recorded_without_its_content() {
         .filter(|spec| AREAS.iter().any(|area| spec.path.starts_with(area)))
         // It changes no account. `users::import_actions` checks its row.
         .filter(|spec| !spec.path.ends_with("/cancel"))
+        // They need a login in a browser. `access::impersonation` checks their rows.
+        .filter(|spec| !spec.path.contains("/impersonations"))
         .map(|spec| (spec.verb.method(), spec.path))
         .collect();
     // Other routes would take the session, the key and the passkey away.

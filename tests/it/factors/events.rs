@@ -246,6 +246,7 @@ async fn every_action_is_a_line_and_a_row_that_says_the_same() {
         "user.mailbox_proof",
         "access.",
         "recovery_link",
+        "impersonation.",
         "provisioning.",
         "token.exchange",
         "api_key",

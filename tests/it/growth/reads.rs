@@ -52,6 +52,7 @@ const NOT_VISITED: &[(&str, &[&str])] = &[
             "/t/{slug}/password",
             "/t/{slug}/terms",
             "/t/{slug}/consent",
+            "/t/{slug}/impersonate",
             "/t/{slug}/register",
             "/t/{slug}/account/denied",
             "/t/{slug}/account/join",

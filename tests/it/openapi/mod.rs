@@ -10,7 +10,7 @@ mod served;
 mod structure;
 
 /// Pages for people, at the root and below a tenant.
-const PAGES: [&str; 17] = [
+const PAGES: [&str; 18] = [
     "logged-out",
     "docs",
     "login",
@@ -23,6 +23,7 @@ const PAGES: [&str; 17] = [
     "terms",
     "consent",
     "device",
+    "impersonate",
     "account",
     "forgot",
     "verify-email",

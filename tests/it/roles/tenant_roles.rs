@@ -17,6 +17,7 @@ pub(crate) const ADMIN: &str = "sys:tenant-admin";
 pub(crate) const USERS: &str = "sys:tenant-users";
 pub(crate) const SUPPORT: &str = "sys:tenant-support";
 pub(crate) const AUDITOR: &str = "sys:tenant-auditor";
+pub(crate) const IMPERSONATOR: &str = "sys:tenant-impersonator";
 const ACME: &str = "/v1/admin/tenants/acme";
 const NOBODY: &str = "6f1c2a54-0000-4000-8000-000000000001";
 
@@ -88,6 +89,9 @@ const ALLOWED: &str = "
     ASR GET /v1/admin/users/{user_id}/mfa
     AS DELETE /v1/admin/users/{user_id}/mfa
     AS POST /v1/admin/users/{user_id}/recovery-link
+    A POST /v1/admin/users/{user_id}/impersonations
+    ASR GET /v1/admin/users/{user_id}/impersonations
+    A DELETE /v1/admin/users/{user_id}/impersonations/{session_id}
     ASR GET /v1/admin/users/{user_id}/sessions
     AS DELETE /v1/admin/users/{user_id}/sessions
     AS DELETE /v1/admin/users/{user_id}/sessions/{session_id}
@@ -184,6 +188,7 @@ async fn request(world: &World, route: &RouteSpec, token: &str, tenant: &str, us
         "/v1/admin/organizations/{organization}/keys" => {
             json!({"name": "Script", "client_id": "web", "api": "orders", "scopes": [], "expires_in_days": 1})
         }
+        "/v1/admin/users/{user_id}/impersonations" => json!({"client_id": "gone", "reason": "Ticket 4711"}),
         "/v1/admin/organizations" => json!({"name": "Globex"}),
         "/v1/admin/users/bulk" => json!({"action": "disable", "ids": [user]}),
         "/v1/admin/users/import" => json!({"tenant_id": tenant, "users": [{"email": "old@example.com"}]}),
@@ -321,6 +326,8 @@ async fn nobody_changes_an_account_with_more_rights() {
     let mut changes: Vec<_> =
         routes.routes().filter(|route| route.auth.administers() && route.verb.mutates()).collect();
     changes.retain(|route| route.path.contains("{user_id}") || route.path.contains("/consents/"));
+    // No administrator is impersonated, so there is nothing to end. `access::impersonation` has the refused start.
+    changes.retain(|route| !route.path.contains("/impersonations"));
     let root = world.session("acme", "root@example.com").await;
     world.sql("UPDATE users SET sys_admin = true WHERE email = 'root@example.com'").await;
     assert!(changes.len() > 10);

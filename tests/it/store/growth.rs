@@ -112,6 +112,7 @@ const BOUNDS: &[(&str, TableBound)] = &[
     ("provisioned_users", OnePer("user and client")),
     ("terms_acceptances", OnePer("user and version of the terms")),
     ("identities", OnePer("outside identity of a user")),
+    ("impersonations", Expires),
     ("ended_identities", OnePer("outside identity of a user")),
     (
         "apple_grants",

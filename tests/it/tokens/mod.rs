@@ -2,6 +2,7 @@
 
 mod bearer;
 mod claim_sources;
+mod claims_hook;
 mod claims_preview;
 mod client_defaults;
 pub(crate) mod dpop;

@@ -52,10 +52,11 @@ export const upgrade = action(async ({ organization }) => {
   return open(org_id)
 })
 
+/** During an impersonation it ends only that, and the member of support stays logged in at hellojohn. */
 export const logOut = action(async () => {
   const { idToken, refreshToken } = await readSessionTokens()
   await signOut({ redirect: false })
-  await callOAuth('revoke', { token: refreshToken })
+  if (refreshToken) await callOAuth('revoke', { token: refreshToken })
   const query = new URLSearchParams({ id_token_hint: idToken, post_logout_redirect_uri: setting('AUTH_URL') })
   return redirect(`${setting('AUTH_HELLOJOHN_ISSUER')}/oauth2/logout?${query}`)
 })

@@ -4,7 +4,9 @@ import { headers } from 'next/headers'
 declare module 'next-auth/jwt' {
   interface JWT {
     idToken: string
-    refreshToken: string
+    refreshToken?: string
+    /** The access token of an impersonation. */
+    impersonation?: string
   }
 }
 
@@ -18,6 +20,8 @@ export interface Claims {
   org_roles: string[]
   plan?: string
   organizations?: { id: string; name: string }[]
+  /** The member of support who impersonates the user. */
+  act?: { sub: string; email?: string }
 }
 
 export class HellojohnError extends Error {
@@ -61,7 +65,8 @@ function callApi(token: string, method: string, path: string, body?: object) {
   })
 }
 
-export function refresh(refreshToken: string, organization?: string): Promise<{ access_token: string; id_token: string }> {
+export function refresh(refreshToken?: string, organization?: string): Promise<{ access_token: string; id_token: string }> {
+  if (!refreshToken) throw new HellojohnError('impersonation', 'You cannot do this while you impersonate a user.')
   return callOAuth('token', { grant_type: 'refresh_token', refresh_token: refreshToken, ...(organization && { organization }) })
 }
 

@@ -259,17 +259,7 @@ const STANDARD_CLAIMS: [&str; 19] = [
 ];
 
 /// Claims by which applications know groups, roles and organizations. A hook must not give a right that the access decision has not.
-const RIGHTS_CLAIMS: [&str; 9] = [
-    GROUPS,
-    "realm_access",
-    "resource_access",
-    "org_id",
-    "org_name",
-    "org_roles",
-    "org_permissions",
-    "organization",
-    "organizations",
-];
+const RIGHTS_CLAIMS: [&str; 5] = [GROUPS, "realm_access", "resource_access", "organization", "organizations"];
 
 /// Beginning of the claims that hellojohn itself reads.
 const OWN_CLAIMS: &str = "urn:hellojohn:";
@@ -454,7 +444,9 @@ pub(super) fn check_claims(
             errors.add(field, "reserved_claim", "has a fixed meaning; choose another claim");
         } else if [ROLES, PERMISSIONS].contains(&lower.as_str()) && may_be_no_list {
             errors.add(field, "reserved_claim", "is a list of names; it can tell only roles or permissions");
-        } else if matches!(source, ClaimSource::Hook(_)) && is_reserved(&RIGHTS_CLAIMS) {
+        } else if matches!(source, ClaimSource::Hook(_))
+            && (is_reserved(&RIGHTS_CLAIMS) || lower.starts_with("org_"))
+        {
             errors.add(
                 field,
                 "reserved_claim",

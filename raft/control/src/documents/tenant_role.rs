@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::declaration::value::choices;
-use crate::format::PRODUCTS_FORMAT;
+use crate::format::{IMPERSONATION_FORMAT, PRODUCTS_FORMAT};
 
 /// What a user or client may do in the administrators' API for their own tenant.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -20,9 +20,12 @@ pub enum TenantRole {
     /// Reads everything and changes nothing.
     #[serde(rename = "sys:tenant-auditor")]
     Auditor,
+    /// Finds users, and opens applications as them. It is for users only.
+    #[serde(rename = "sys:tenant-impersonator")]
+    Impersonator,
 }
 
-choices! { TenantRole { Admin, Users since PRODUCTS_FORMAT, Support, Auditor } }
+choices! { TenantRole { Admin, Users since PRODUCTS_FORMAT, Support, Auditor, Impersonator since IMPERSONATION_FORMAT } }
 
 impl TenantRole {
     /// The role with this name.

@@ -23,7 +23,7 @@ use crate::response::{DONE, ResponseSpec, body};
 use crate::schema::{IdSchema, schema_of};
 
 const LINK_ID: Parameter = item_id("link_id").about("The `id` of the link in the list.");
-const SESSION_ID: Parameter = item_id("session_id").about("The `id` of the session in the list.");
+pub(super) const SESSION_ID: Parameter = item_id("session_id").about("The `id` of the session in the list.");
 pub(super) const PASSKEY_ID: Parameter = item_id("passkey_id").about("The `id` of the passkey in the list.");
 const USER: ResponseSpec = body("The account.");
 

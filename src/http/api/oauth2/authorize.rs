@@ -86,6 +86,7 @@ async fn answer(
                 path: path.clone(),
                 params,
                 sessions,
+                impersonation: rules.impersonation_in(headers).as_ref(),
                 browser,
                 bearer,
                 consent_answer: None,

@@ -50,8 +50,8 @@ components:
         The access token of an administrator of the installation, or of a user or client with a tenant role. In their own
         tenant, `sys:tenant-admin` may change settings, clients, scopes, keys and users. `sys:tenant-users` may manage users
         without a `sys:` role and organizations, and read events. `sys:tenant-support` may read users,
-        unlock them, reset second factors and end sessions. `sys:tenant-auditor` may read. A request without a valid token
-        gets 401. Any other caller gets 403.
+        unlock them, reset second factors and end sessions. `sys:tenant-impersonator` may read users and impersonate them.
+        `sys:tenant-auditor` may read. A request without a valid token gets 401. Any other caller gets 403.
 
   responses:
     Problem:
@@ -124,8 +124,9 @@ tags:
       scopes of these names.
 
       In a tenant of `ADMIN_TENANTS`, the role `sys:admin` makes a user an administrator of the installation. Removing the
-      role takes effect at once. In other tenants, `sys:tenant-admin`, `sys:tenant-users`, `sys:tenant-support` and
-      `sys:tenant-auditor` give privileges within that tenant. Other names that begin with `sys:` are refused (`reserved`).
+      role takes effect at once. In other tenants, `sys:tenant-admin`, `sys:tenant-users`, `sys:tenant-support`,
+      `sys:tenant-impersonator` and `sys:tenant-auditor` give privileges within that tenant.
+      Other names that begin with `sys:` are refused (`reserved`).
   - name: organizations
     description: |
       An organization is a customer company inside a tenant. Its members are users of the tenant, with roles that count only in

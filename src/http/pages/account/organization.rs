@@ -121,6 +121,10 @@ async fn change(visit: &OwnerVisit) -> Result<OwnerReport> {
                 .await?;
             return Ok(visit.report_done("own_org_renamed"));
         }
+        Some(choice @ ("allow_impersonation" | "refuse_impersonation")) => {
+            organizations.set_own_impersonation(session, &named, choice == "allow_impersonation").await?;
+            return Ok(visit.report_done("own_org_impersonation_saved"));
+        }
         Some("delete") => {
             organizations.delete_own_organization(session, &named).await?;
             return Ok(visit.report_done("own_org_deleted"));
@@ -315,6 +319,8 @@ async fn describe_settings(
     let is_fresh = (has_setup || can_delete) && state.own_account.is_fresh(&page.principal()).await?;
     Ok(context! {
         can_rename => settings.owners_edit,
+        offers_impersonation => page.tenant.offers_impersonation(),
+        allows_impersonation => owned.allow_impersonation,
         keys_page => settings.owners_make_keys.then(|| organization_keys::link_to(page, &organization.slug)),
         can_delete,
         has_setup,

@@ -2,6 +2,8 @@
 
 use axum::extract::State;
 use axum::response::Response;
+use hellojohn_api::operations::impersonations::ImpersonationBody;
+use hellojohn_domain::login::first_factor::is_impersonation;
 use hellojohn_domain::sessions::refresh_token::{FamilyGrant, FamilyId, Session, SessionKind};
 use hellojohn_service::audit::Requester;
 use hellojohn_service::oauth::Params;
@@ -35,10 +37,13 @@ pub(super) async fn submit(
         (Err(error), _, _) => Err(error),
         (Ok(()), Some("end"), Some(id)) => {
             let live = account.list_own_sessions(&principal, None, MOST).await?;
-            let name = live
-                .iter()
-                .find(|live| live.id == id)
-                .map(|live| device(language, live.user_agent.as_deref()));
+            let name = live.iter().find(|live| live.id == id).map(|live| {
+                if is_impersonation(&live.amr) {
+                    text(language, "impersonation_support").to_owned()
+                } else {
+                    device(language, live.user_agent.as_deref())
+                }
+            });
             match (account.end_own_session(&requester, &principal, id).await, name) {
                 // If it is not found, it has ended already, as wanted.
                 (Err(error), _) if error.code() != Code::SessionNotFound => Err(error),
@@ -65,7 +70,21 @@ pub(super) async fn submit(
 async fn values(account: &OwnAccountService, page: &AccountPage) -> Result<Value> {
     let (language, now) = (page.request.language, page.login.at);
     let mut sessions = account.list_own_sessions(&page.principal(), None, MOST).await?;
-    sessions.retain(|session| session.grant == FamilyGrant::Login);
+    let impersonation = |record: &ImpersonationBody| {
+        context! {
+            id => record.id.as_str(),
+            title => fill(language, "impersonation_by", &[
+                ("email", record.impersonator_email.as_deref().unwrap_or(text(language, "impersonation_support"))),
+                ("app", page.tenant.client_name(&record.client_id).unwrap_or(record.client_id.as_str())),
+            ]),
+            reason => record.reason.as_str(),
+            day => day(language, record.created_at),
+            is_live => sessions.iter().any(|live| live.id.to_string() == record.id),
+        }
+    };
+    let impersonations: Vec<Value> =
+        account.list_own_impersonations(&page.principal()).await?.iter().map(impersonation).collect();
+    sessions.retain(|session| session.grant == FamilyGrant::Login && !is_impersonation(&session.amr));
     sessions.sort_by_key(|session| (session.id != page.login.session.id, -session.last_used_at.millis()));
     let shown = |session: &Session| {
         let app = match session.kind {
@@ -85,5 +104,5 @@ async fn values(account: &OwnAccountService, page: &AccountPage) -> Result<Value
         }
     };
     let sessions: Vec<Value> = sessions.iter().map(shown).collect();
-    Ok(context! { others => sessions.len() > 1, sessions })
+    Ok(context! { others => sessions.len() > 1, sessions, impersonations })
 }

@@ -156,6 +156,7 @@ impl PageRequest {
     pub(crate) fn begin_anew(mut self, requester: &Requester) -> Self {
         if let Ok((path, params)) = self.authorization_request() {
             let asked = AuthorizeInput {
+                impersonation: None,
                 requester,
                 path,
                 params: &params,

@@ -4,6 +4,7 @@
 
 pub(super) mod browser_cookie;
 pub(super) mod console_login;
+pub(crate) mod impersonation;
 pub(super) mod last_way;
 pub(super) mod mail_code;
 pub(super) mod mfa;

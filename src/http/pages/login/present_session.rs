@@ -72,6 +72,7 @@ async fn find_offer(
         Some((path, params)) => {
             let sessions = request.sessions();
             let asked = AuthorizeInput {
+                impersonation: None,
                 requester,
                 path,
                 params: &params,

@@ -131,6 +131,7 @@ impl ConsentPage {
         let (path, params) = (self.path.clone(), &self.params);
         let (sessions, browser) = (&self.visit.sessions(), self.visit.form_cookie.cookie());
         let asked = AuthorizeInput {
+            impersonation: None,
             requester,
             path,
             params,

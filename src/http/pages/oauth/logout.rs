@@ -90,11 +90,13 @@ struct LogoutPage {
 
 impl LogoutPage {
     async fn answer(mut self, requester: &Requester) -> ApiResult<Response> {
+        let impersonation = self.visit.rules.impersonation_in(&self.visit.headers);
         let asked = LogoutInput {
             requester,
             path: self.path.clone(),
             params: &self.params,
             sessions: &self.visit.sessions(),
+            impersonation: impersonation.as_ref(),
             confirmed: self.form == Some(true),
             is_navigation: self.visit.headers.get("sec-fetch-mode").is_some_and(|mode| mode == "navigate"),
         };

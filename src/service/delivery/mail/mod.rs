@@ -318,6 +318,7 @@ impl MailWriter {
             (true, true) => "forgot",
             (true, false) => "account/sessions",
             (false, _) if kind == MailKind::OrganizationKeyCreated => "account/keys",
+            (false, _) if kind == MailKind::Impersonated => "account/sessions",
             (false, _) => "account",
         };
         let content = MailContent {

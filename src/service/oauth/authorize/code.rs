@@ -53,7 +53,7 @@ impl CodeRequest<'_> {
         }
     }
 
-    fn access_request(&self, wish: &OrganizationWish) -> AccessRequest<'_> {
+    pub(super) fn access_request(&self, wish: &OrganizationWish) -> AccessRequest<'_> {
         let TenantClient { entry, client, .. } = &self.checked.tenant_client;
         let grant = wish.apply_to(self.login.grant.clone());
         AccessRequest {
@@ -67,7 +67,7 @@ impl CodeRequest<'_> {
     }
 
     /// The row of the code. The access decision adds the organization.
-    fn code_row(&self) -> AuthorizationCode {
+    pub(super) fn code_row(&self) -> AuthorizationCode {
         let Self { checked, request, login, now, .. } = *self;
         AuthorizationCode {
             user_id: login.user,
@@ -162,7 +162,7 @@ impl OAuthService {
                 return self.ask_for_consent(case, &user, &facts, row.organization).map(Some);
             }
             consent.record(&mut work, case, row.organization).await?;
-            self.commit_code(work, case, hash, row).await
+            self.commit_code(work, case, (hash, row), case.audit_event()).await
         })
         .await
     }
@@ -204,12 +204,12 @@ impl OAuthService {
     }
 
     /// A device gets the grant in place of the browser, so its outcome is returned.
-    async fn commit_code(
+    pub(super) async fn commit_code(
         &self,
         mut work: UnitOfWork,
         case: &CodeRequest<'_>,
-        hash: &TokenHash,
-        row: &AuthorizationCode,
+        (hash, row): (&TokenHash, &AuthorizationCode),
+        event: AccountEvent<'_>,
     ) -> Result<Option<AuthorizeOutcome>> {
         let outcome = if let Some(user_code) = case.device_user_code() {
             allow_device(&mut work, user_code, row.clone()).await?;
@@ -221,7 +221,7 @@ impl OAuthService {
             work.authorization_codes().insert(hash, row).await?;
             None
         };
-        self.0.stores.commit_with_audit(work, &[case.audit_event()]).await?;
+        self.0.stores.commit_with_audit(work, &[event]).await?;
         Ok(outcome)
     }
 

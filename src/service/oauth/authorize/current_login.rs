@@ -160,26 +160,29 @@ impl OAuthService {
     ) -> Result<Option<CurrentLogin>> {
         let Some(token) = cookie.of(&tenant.slug) else { return Ok(None) };
         let found = self.0.sessions.browser_user_and_roles(token, requester.ip, with_roles).await?;
-        Ok(found.map(|(BrowserUser { session, user, .. }, roles)| {
-            let BrowserSession { id, created_at: began, .. } = session;
-            let authorizer = AuthorizingSession::Browser(id);
-            CurrentLogin {
-                user: user.id,
-                account: Box::new(user),
-                roles,
-                authorizer,
-                chosen_organizations: session.chosen_organizations.clone(),
-                began,
-                has_provider_mfa: has_trusted_mfa(tenant, &session.amr),
-                grant: Grant::of_browser(&session),
-                lacks_mfa: false,
-                has_no_factor: false,
-            }
+        Ok(found.map(|(BrowserUser { session, user, .. }, roles)| CurrentLogin {
+            roles,
+            ..CurrentLogin::of_browser(tenant, &session, user)
         }))
     }
 }
 
 impl CurrentLogin {
+    pub(super) fn of_browser(tenant: &Tenant, session: &BrowserSession, user: User) -> Self {
+        Self {
+            user: user.id,
+            account: Box::new(user),
+            roles: None,
+            authorizer: AuthorizingSession::Browser(session.id),
+            chosen_organizations: session.chosen_organizations.clone(),
+            began: session.created_at,
+            has_provider_mfa: has_trusted_mfa(tenant, &session.amr),
+            grant: Grant::of_browser(session),
+            lacks_mfa: false,
+            has_no_factor: false,
+        }
+    }
+
     /// Whether the login is recent and strong enough for the request.
     pub(super) fn satisfies(
         &self,

@@ -3,6 +3,7 @@
 use hellojohn_control::{ClientId, Slug, TenantEntry, Timestamp, View};
 use hellojohn_crypto::jwt::{IdTokenHint, TokenError, keys_of, parse_id_token_hint, verify_id_token_hint};
 use hellojohn_domain::accounts::user::UserId;
+use hellojohn_domain::login::first_factor::is_impersonation;
 use hellojohn_domain::organizations::OrganizationId;
 use hellojohn_domain::sessions::browser_session::BrowserSession;
 use hellojohn_domain::sessions::refresh_token::FamilyId;
@@ -57,6 +58,12 @@ impl LogoutHint {
     /// The user and the session that the token names, while it is valid.
     pub(crate) fn live_session(&self, now: Timestamp) -> Option<(UserId, FamilyId)> {
         let hint = self.proven.as_ref().filter(|hint| now.secs() < hint.exp)?;
+        Some((user_of_subject(&hint.tid, &hint.sub), FamilyId(hint.sid.parse().ok()?)))
+    }
+
+    /// The user and the session, if the token is of an impersonation. It may have expired, because ending one harms nobody.
+    pub(crate) fn impersonation(&self) -> Option<(UserId, FamilyId)> {
+        let hint = self.proven.as_ref().filter(|hint| is_impersonation(&hint.amr))?;
         Some((user_of_subject(&hint.tid, &hint.sub), FamilyId(hint.sid.parse().ok()?)))
     }
 

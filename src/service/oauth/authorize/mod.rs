@@ -13,6 +13,7 @@ mod code;
 mod consent_step;
 mod current_login;
 pub(super) mod id_token_hint;
+mod impersonated_code;
 mod organization_wish;
 pub(super) mod outcome;
 pub(super) mod pushed_request;
@@ -23,6 +24,7 @@ use hellojohn_control::documents::{Client, ResponseMode};
 use hellojohn_control::{ClientId, Slug, Timestamp};
 use hellojohn_crypto::cookie_tokens::CookieTokens;
 use hellojohn_crypto::jwt::ResponseParameters;
+use hellojohn_crypto::opaque_token::OpaqueToken;
 use hellojohn_crypto::secret::SecretString;
 use hellojohn_domain::login::first_factor::FirstFactor;
 use hellojohn_domain::login::return_to::{CHOICE_PARAM, MAX_RETURN_TO, ReturnTo};
@@ -59,6 +61,8 @@ pub struct AuthorizeInput<'a> {
     pub params: &'a Params,
     /// The sessions in the browser's cookie.
     pub sessions: &'a CookieTokens,
+    /// The browser's cookie of an impersonation. Our own pages ignore it, because an impersonation shows none.
+    pub impersonation: Option<&'a OpaqueToken>,
     /// The browser's form cookie. A mark is valid in the browser that got it, also after a login.
     pub browser: &'a SecretString,
     /// An access token. Only used if `AUTH_ALLOW_BEARER_SESSION` is on.
@@ -235,6 +239,12 @@ impl OAuthService {
         // for the developer, and fail for new users.
         if !request.prompt.none && may_exceed_return_to(params) {
             self.return_to(asked, tenant_client, now)?;
+        }
+        if let Some(cookie) = asked.impersonation
+            && let Some(outcome) =
+                Box::pin(self.issue_impersonated_code(asked, proven, &request, cookie)).await?
+        {
+            return Ok(outcome);
         }
         let begun = self.began_at(asked, tenant_client, now);
         let login = self.current_login(asked, tenant_client).await?;

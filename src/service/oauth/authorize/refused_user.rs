@@ -50,7 +50,11 @@ fn step_after(refusal: AccessRefusal, context: RefusalContext) -> StepAfterRefus
         Refusal::LoginTooOld if !context.has_new_login => unless_silent(Step::NewLoginPage),
         Refusal::PasskeyRequired | Refusal::MfaRequired if context.is_silent => Step::MfaRequiredError,
         Refusal::PasskeyRequired | Refusal::MfaRequired => Step::MfaPage,
-        Refusal::Expired | Refusal::UserDisabled | Refusal::UserLocked => Step::LoginRequiredError,
+        Refusal::Expired
+        | Refusal::UserDisabled
+        | Refusal::UserLocked
+        | Refusal::UserNotImpersonable
+        | Refusal::ImpersonatorRefused => Step::LoginRequiredError,
         Refusal::TenantSuspended
         | Refusal::ClientDisabled
         | Refusal::MethodClosed

@@ -28,6 +28,7 @@ use crate::oauth::{OAuthService, Params};
 use crate::request::login_target::TenantClient;
 use crate::request::presenter::SentDpop;
 use crate::sessions::hook_values::uses_hook;
+use crate::sessions::impersonation::impersonation_event;
 use crate::sessions::start::NewTokenFamily;
 use crate::tokens::TokenSet;
 use crate::tokens::dpop::ProvenKey;
@@ -141,7 +142,7 @@ impl OAuthService {
             };
             let (tenant, trigger) = (&entry.tenant, ClaimsTrigger::Code);
             let request = ClaimsRequest { requester, trigger, tenant, client, user: &user, grant: &grant };
-            values = Some(self.0.sessions.fetch_hook_values(request).await?);
+            values = Some(self.0.sessions.fetch_hook_values(entry, request).await?);
         }
     }
 
@@ -164,7 +165,18 @@ impl OAuthService {
         let LockedCode { code, user, .. } = &*locked;
         let now = self.0.clock.now();
         check_redeemer(tenant_client, code, redemption, &requester.dpop, now)?;
-        let event = redemption_event(requester, tenant_client, user.id);
+        let impersonation = match code.authorizer {
+            AuthorizingSession::Browser(session) if client.impersonation => {
+                work.impersonations().find(session).await?
+            }
+            AuthorizingSession::Browser(_) | AuthorizingSession::Family(_) => None,
+        };
+        let event = match &impersonation {
+            Some(record) => {
+                impersonation_event(requester, AccountAction::UseImpersonation, &entry.tenant.slug, record)
+            }
+            None => redemption_event(requester, tenant_client, user.id),
+        };
         if let Redemption::Used(yielded) = locked.used {
             return Err(self.revoke_reused_code(work, &event, yielded, now).await?);
         }
@@ -198,7 +210,7 @@ impl OAuthService {
             return Ok(RedemptionStep::Issued(set));
         }
         work.authorization_codes().use_up(&hash, Some(family), now)?;
-        let event = AccountEvent { target: Some(family.0), ..event };
+        let event = AccountEvent { target: event.target.or(Some(family.0)), ..event };
         self.0.stores.commit_with_audit(work, &[event]).await?;
         Ok(RedemptionStep::Issued(set))
     }
@@ -216,8 +228,12 @@ impl OAuthService {
             return Ok(invalid_code(CodeRefusal::Used));
         }
         let outcome = AuditOutcome::Refused("used_before");
-        let event =
-            AccountEvent { action: AccountAction::CodeReuse, outcome, target: Some(family.0), ..*event };
+        let event = AccountEvent {
+            action: AccountAction::CodeReuse,
+            outcome,
+            target: event.target.or(Some(family.0)),
+            ..*event
+        };
         self.0.stores.commit_with_audit(work, &[event]).await?;
         Ok(invalid_code(CodeRefusal::Used))
     }

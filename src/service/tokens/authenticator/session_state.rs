@@ -5,6 +5,7 @@ use std::net::IpAddr;
 use hellojohn_control::Timestamp;
 use hellojohn_crypto::jwt::{TokenError, UnverifiedToken};
 use hellojohn_domain::accounts::user::UserStatus;
+use hellojohn_domain::login::first_factor::is_impersonation;
 use hellojohn_store::pg::tokens::status::ClaimedSession;
 
 use super::{Authenticator, TokenUser, principal_of, token_refused, token_user_in, verify_for_any_audience};
@@ -28,6 +29,7 @@ pub(crate) struct LiveTokenSession {
     pub(crate) client_id: String,
     /// Whether the token could list the user's sessions.
     pub(crate) is_owner: bool,
+    pub(crate) is_impersonation: bool,
 }
 
 impl Authenticator {
@@ -48,8 +50,14 @@ impl Authenticator {
             Ok(live) => {
                 let client_id = verified.claims.client_id.clone();
                 let is_for_us = verified.claims.aud.contains(&client_id);
+                let is_impersonation = is_impersonation(&verified.claims.amr);
                 let is_owner = is_for_us && principal_of(verified.claims, live.delegated).acts_as_owner();
-                return Ok(TokenSessionState::Live(LiveTokenSession { token_user, client_id, is_owner }));
+                return Ok(TokenSessionState::Live(LiveTokenSession {
+                    token_user,
+                    client_id,
+                    is_owner,
+                    is_impersonation,
+                }));
             }
             Err(error) if error.code() == Code::InvalidToken => error,
             Err(error) => return Err(error),

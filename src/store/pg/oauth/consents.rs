@@ -60,6 +60,7 @@ macro_rules! organization_scopes {
         concat!(
             "COALESCE(c.organization_scopes, (SELECT jsonb_object_agg(f.organization::text, to_jsonb(c.scopes)) \
                 FROM token_families f WHERE f.tenant = c.tenant AND f.user_id = c.user_id AND f.client_uuid = c.client_uuid \
+                AND f.amr[1] IS DISTINCT FROM 'urn:hellojohn:impersonation' \
                 AND f.organization IS NOT NULL AND f.revoked_at IS NULL AND f.expires_at > ",
             $now,
             "), '{}')"
@@ -143,6 +144,7 @@ const CONNECTIONS: &str = "SELECT client_uuid, min(since) AS since, \
         UNION ALL SELECT f.client_uuid, f.created_at, COALESCE(f.scope, t.scope) FROM token_families f LEFT JOIN refresh_tokens t \
             ON t.tenant = f.tenant AND t.family_id = f.id AND t.used_at IS NULL \
             WHERE f.tenant = $1 AND f.user_id = $2 AND f.revoked_at IS NULL \
+                AND f.amr[1] IS DISTINCT FROM 'urn:hellojohn:impersonation' \
                 AND COALESCE(f.token_expires_at, t.expires_at, f.expires_at) > $3 AND f.client_uuid > $4) AS granted \
     LEFT JOIN LATERAL unnest(scopes) AS scope ON true GROUP BY client_uuid ORDER BY client_uuid LIMIT $5";
 

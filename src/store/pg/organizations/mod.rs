@@ -43,7 +43,7 @@ macro_rules! organization_columns {
         concat!(
             "o.id AS o_id, o.slug AS o_slug, o.name AS o_name, o.is_active AS o_is_active, o.require AS o_require, ",
             "o.is_suspended AS o_is_suspended, o.self_service_sso AS o_self_service_sso, o.max_members AS o_max_members, ",
-            "o.logo_url AS o_logo_url, ",
+            "o.logo_url AS o_logo_url, o.allow_impersonation AS o_allow_impersonation, ",
             $custom,
             " AS o_custom, o.created_at AS o_created_at, o.updated_at AS o_updated_at"
         )
@@ -70,6 +70,7 @@ impl DomainRow for Organization {
             require: require.map(|Json(rule)| rule),
             custom: custom.0,
             self_service_sso: row.try_get("o_self_service_sso")?,
+            allow_impersonation: row.try_get("o_allow_impersonation")?,
             max_members: row
                 .try_get::<Option<i64>, _>("o_max_members")?
                 .and_then(|most| most.try_into().ok()),
@@ -111,7 +112,7 @@ const INSERT: &str = "INSERT INTO organizations (tenant, id, name, name_key, is_
     created_at, slug, is_suspended) VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $8, $9, $10) ON CONFLICT DO NOTHING";
 // The setting keeps the trigger from marking all members for outbound SCIM at once. A bulk change does that.
 const UPDATE: &str = "UPDATE organizations SET name = $3, name_key = $4, is_active = $5, require = $6, custom = $7, \
-    updated_at = $8, is_suspended = $9, self_service_sso = $10, max_members = $11, logo_url = $12 \
+    updated_at = $8, is_suspended = $9, self_service_sso = $10, max_members = $11, logo_url = $12, allow_impersonation = $13 \
     WHERE tenant = $1 AND id = $2 RETURNING set_config('hellojohn.marked_in_portions', id::text, true)";
 // The previous release takes the row for a disabled organization.
 const MARK_DELETED: &str = "UPDATE organizations SET is_deleted = true, is_active = false, \
@@ -209,7 +210,8 @@ impl OrganizationRows<'_> {
                 is_suspended,
                 organization.self_service_sso,
                 organization.max_members.map(i64::from),
-                organization.logo_url.as_deref()
+                organization.logo_url.as_deref(),
+                organization.allow_impersonation
             ],
             execute
         )

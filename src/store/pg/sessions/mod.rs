@@ -7,6 +7,7 @@ pub mod api_keys;
 pub(super) mod browser_lookup;
 pub mod browser_sessions;
 mod hook_values;
+pub mod impersonations;
 pub mod live_clients;
 pub mod live_logins;
 pub mod of_account;

@@ -3,6 +3,7 @@
 
 use hellojohn_control::Timestamp;
 use hellojohn_domain::accounts::user::UserId;
+use hellojohn_domain::login::first_factor::is_impersonation;
 use hellojohn_domain::sessions::refresh_token::{
     Authentication, FamilyId, RevocationReason, Session, SessionKind,
 };
@@ -44,14 +45,16 @@ const AUTHENTICATION: &str = "SELECT amr, auth_time, provenance FROM token_famil
 
 impl DomainRow for Session {
     fn read(row: &PgRow) -> sqlx::Result<Self> {
+        let amr: Vec<String> = row.try_get("amr")?;
         Ok(Self {
             id: FamilyId(row.try_get("id")?),
             kind: if row.try_get("browser")? { SessionKind::Browser } else { SessionKind::Tokens },
             grant: parsed(row, "grant_type")?,
             client_id: optional_parsed(row, "client_id")?,
             user_agent: row.try_get("user_agent")?,
-            ip: row.try_get("ip")?,
-            amr: row.try_get("amr")?,
+            // That of an impersonator is not the user's data.
+            ip: if is_impersonation(&amr) { None } else { row.try_get("ip")? },
+            amr,
             created_at: moment(row, "created_at")?,
             last_used_at: moment(row, "last_used_at")?,
             expires_at: moment(row, "expires_at")?,

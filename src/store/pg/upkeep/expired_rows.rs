@@ -42,6 +42,9 @@ const KEEP_DEAD_MAILS: Duration = Duration::from_secs(7 * 24 * 60 * 60);
 /// How long a user's page shows what became of a mail.
 const KEEP_MAIL_LOG: Duration = Duration::from_secs(30 * 24 * 60 * 60);
 
+/// How long a user sees an impersonation on the account pages.
+const KEEP_IMPERSONATIONS: Duration = Duration::from_secs(90 * 24 * 60 * 60);
+
 /// How long the user exists whom the console makes for "Try it".
 const KEEP_TEST_USERS: Duration = Duration::from_secs(24 * 60 * 60);
 
@@ -189,7 +192,7 @@ const SWEEP_CLIENT_REVOCATIONS: &str = delete!(
 );
 
 /// All rows that expire, and the reading of last uses from the audit log.
-pub const SWEEPS: [Sweep; 43] = [
+pub const SWEEPS: [Sweep; 44] = [
     // Sealed successors of refresh tokens whose overlap has ended.
     sweep!("overlaps", CLEAR_OVERLAPS, Duration::ZERO, OFTEN, PORTION),
     sweep!("events", delete!("events"), Duration::ZERO),
@@ -209,6 +212,7 @@ pub const SWEEPS: [Sweep; 43] = [
     sweep!("membership_requests", delete!("membership_requests"), Duration::ZERO),
     sweep!("known_devices", delete!("known_devices"), Duration::ZERO),
     sweep!("browser_sessions", SWEEP_BROWSER_SESSIONS, Duration::ZERO),
+    sweep!("impersonations", delete!("impersonations"), KEEP_IMPERSONATIONS),
     sweep!("codes", delete!("authorization_codes"), KEEP_CODES),
     sweep!("device_requests", delete!("device_requests"), KEEP_DEVICE_REQUESTS),
     sweep!("pushed_requests", delete!("pushed_requests"), Duration::ZERO),

@@ -23,8 +23,14 @@ use crate::pg::rows::to_db;
 use crate::pg::search_words::{shown_user_query, user_query};
 
 /// `sys:admin`, and the name of each `TenantRole`. A range of the index would depend on the collation.
-pub(super) const ADMINISTRATOR_ROLES: [&str; 5] =
-    [Role::ADMIN, "sys:tenant-admin", "sys:tenant-users", "sys:tenant-support", "sys:tenant-auditor"];
+pub(super) const ADMINISTRATOR_ROLES: [&str; 6] = [
+    Role::ADMIN,
+    "sys:tenant-admin",
+    "sys:tenant-users",
+    "sys:tenant-support",
+    "sys:tenant-auditor",
+    "sys:tenant-impersonator",
+];
 
 /// In the locale C, `lower` changes only ASCII. The keys are in lower case in any locale, but have only the beginning of a name.
 macro_rules! contains_text {

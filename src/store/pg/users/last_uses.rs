@@ -72,9 +72,9 @@ const LAST: &str = concat!(
     "SELECT wanted, e.client_id, max(e.used_at) FROM unnest($2::uuid[]) wanted, LATERAL ( \
         (SELECT client_id, used_at FROM last_uses WHERE tenant = $1 AND user_id = wanted AND client_id = ANY($3) OFFSET 0) \
         UNION ALL SELECT client_id, last_use_of_family($1, id, created_at, refreshed_at) \
-            FROM (SELECT id, client_id, created_at, refreshed_at, api_key_hash FROM token_families \
+            FROM (SELECT id, client_id, created_at, refreshed_at, api_key_hash, amr FROM token_families \
                 WHERE tenant = $1 AND user_id BETWEEN wanted AND wanted ORDER BY user_id OFFSET 0) families \
-            WHERE client_id = ANY($3) AND api_key_hash IS NULL \
+            WHERE client_id = ANY($3) AND api_key_hash IS NULL AND amr[1] IS DISTINCT FROM 'urn:hellojohn:impersonation' \
         UNION ALL SELECT client_id, at FROM unread_audit_events($1, $1::text || '/' || wanted::text) \
             WHERE client_id = ANY($3) AND ",
     is_use!(),

@@ -45,6 +45,7 @@ const OPENED: &str = "SELECT client_id, max(used_at) AS last_used_at, max(used_a
             (SELECT max(t.created_at) FROM refresh_tokens t WHERE t.tenant = f.tenant AND t.family_id = f.id))), \
         true, f.revoked_at IS NULL AND f.expires_at > $4, NOT f.hears_logout \
         FROM token_families f WHERE f.tenant = $1 AND f.user_id = $2 AND f.api_key_hash IS NULL \
+            AND f.amr[1] IS DISTINCT FROM 'urn:hellojohn:impersonation' \
     UNION ALL SELECT client_id, NULL::timestamptz, false, false, false FROM consents WHERE tenant = $1 AND user_id = $2) uses \
     WHERE client_id <> '_console' GROUP BY client_id";
 

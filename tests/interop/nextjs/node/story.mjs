@@ -1,12 +1,13 @@
-// Three users of the Next.js template in Chromium. The argument is the product's URL.
+// Three users of the Next.js template and their support in Chromium. The arguments are the URLs of product and console.
 // The test answers each printed line with a line of JSON: `mails EMAIL` and `kill the leader`.
 import assert from 'node:assert/strict'
+import { createHmac } from 'node:crypto'
 import { createInterface } from 'node:readline'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { startBrowser } from '../../keycloak/node/browser.mjs'
 
-const PRODUCT = process.argv[2]
-const [ANN, BOB, CLEO] = ['ann', 'bob', 'cleo'].map((name) => `${name}@example.com`)
+const [PRODUCT, CONSOLE] = process.argv.slice(2)
+const [ANN, BOB, CLEO, SAM] = ['ann', 'bob', 'cleo', 'sam'].map((name) => `${name}@example.com`)
 // Longer than a node needs to repeat the webhook of a dead one.
 const PATIENCE_MS = 120_000
 
@@ -61,6 +62,30 @@ async function signUp(user, email, name) {
   await enterCode(user, email)
   await user.fill('First name', name)
   await user.press('Create my account')
+}
+
+/** The present code for a key in Base32 (RFC 6238). */
+function totp(key) {
+  const bits = [...key.replaceAll(/\s/g, '').toUpperCase()].map((sign) => 'ABCDEFGHIJKLMNOPQRSTUVWXYZ234567'.indexOf(sign).toString(2).padStart(5, '0'))
+  const secret = Buffer.from(bits.join('').match(/.{8}/g).map((byte) => parseInt(byte, 2)))
+  const step = Buffer.alloc(8)
+  step.writeBigUInt64BE(BigInt(Math.floor(Date.now() / 30_000)))
+  const hash = createHmac('sha1', secret).update(step).digest()
+  return String((hash.readUInt32BE(hash[19] & 15) & 0x7fffffff) % 1e6).padStart(6, '0')
+}
+
+/** The first login of support, which sets up MFA. */
+async function logInToConsole(user, email) {
+  await user.open(`${CONSOLE}/login?tenant=orders`)
+  await user.fill('Email address', email)
+  await enterCode(user, email)
+  await user.until(`document.querySelector('.key') || document.body.innerText.includes('Use an authenticator app')`)
+  if (!(await user.run(`return !!document.querySelector('.key')`))) await user.press('Use an authenticator app')
+  await user.until(`document.querySelector('.key')`)
+  await user.fill('6-digit code', totp(await user.run(`return document.querySelector('.key').textContent`)))
+  await user.press('Turn on')
+  await user.press("I've saved them")
+  await user.until(`location.origin === '${CONSOLE}' && document.querySelector('#search-all')`)
 }
 
 async function invite(owner, email) {
@@ -166,6 +191,35 @@ try {
   await cleo.press('Log out')
   await cleo.press('Log in')
   await cleo.see('Email me a code')
+
+  // Support finds a customer in the console, and opens the product as him.
+  const sam = ann
+  await logInToConsole(sam, SAM)
+  await sam.run(`const field = document.querySelector('#search-all'); field.value = 'bob'; field.form.requestSubmit()`)
+  await sam.until(`location.search.includes('q=bob') || location.pathname.includes('/people/')`)
+  await sam.run(`[...document.querySelectorAll('main a')].find((link) => link.href.includes('/people/'))?.click()`)
+  await sam.press('Impersonate user')
+  await sam.fill('Reason', 'Ticket 4711')
+  const form = await sam.run('return location.href')
+  await sam.run(`[...document.querySelectorAll('#organization option')].find((option) => option.text === 'Initech').selected = true`)
+  await sam.press('Start impersonation')
+  await sam.reach('Initech')
+  await sam.see(`You are impersonating ${BOB} as ${SAM}.`)
+  await findInMail(BOB, /opened an application as you/)
+  await sam.fill('Name of the key', 'Back door')
+  await sam.press('Make a key')
+  await sam.see('You cannot do this while you impersonate a user.')
+
+  // One click ends it. The sessions of both users stay.
+  await sam.press('End impersonation')
+  await sam.see('Sign up')
+  await sam.open(form.replace('/impersonate', '?tab=security'))
+  await sam.see('Ticket 4711')
+  assert.ok(!(await sam.run('return document.body.innerText')).includes('End impersonation'))
+  await sam.open(`${PRODUCT}/login`)
+  await sam.see('Organization name')
+  await bob.press('Switch to Globex')
+  await bob.reach('Globex')
 } finally {
   await Promise.all([ann.close(), bob.close()])
 }

@@ -47,6 +47,8 @@ const DRIVERS: &[(&str, &[Credential], RouteDriver)] = &[
     ("GET /oauth2/authorize", &[SessionCookie], Point(AccessPoint::Authorize)),
     ("POST /oauth2/authorize", &[SessionCookie], Point(AccessPoint::Authorize)),
     ("GET /consent", &[SessionCookie], Point(AccessPoint::Authorize)),
+    // `impersonation_rows` has the reasons to refuse the cookie that it gives.
+    ("GET /impersonate", &[SessionCookie], Point(AccessPoint::AccountPages)),
     ("POST /oauth2/token", &[OneTimeCode, DeviceCode], Point(AccessPoint::CodeExchange)),
     ("POST /oauth2/token", &[RefreshToken], Point(AccessPoint::Refresh)),
     ("POST /oauth2/token", &[AccessToken], Point(AccessPoint::TokenExchange)),

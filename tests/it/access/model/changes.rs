@@ -56,7 +56,7 @@ pub(super) enum Change {
 }
 
 impl Change {
-    pub(super) const ALL: [Self; 47] = [
+    pub(super) const ALL: [Self; 48] = [
         Self::Wait,
         Self::Turn(Switch::PrivilegedScopes),
         Self::Turn(Switch::ShortLifetime),
@@ -69,6 +69,7 @@ impl Change {
         Self::Turn(Switch::GlobexMfa),
         Self::Turn(Switch::SelfEmailChange),
         Self::Turn(Switch::RefusingHook),
+        Self::Turn(Switch::ClaimsHook),
         Self::Turn(Switch::GrantException),
         Self::ReplaceClient("web"),
         Self::ReplaceClient("partner"),

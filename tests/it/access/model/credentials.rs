@@ -7,7 +7,7 @@ use super::accounts::Author;
 use super::cast::{Company, Network};
 use super::changes::Change;
 use super::facts::StoredAccount;
-use super::rights::{Credential, Kind, MANAGE, MOVED, Names, REPORTS, Rules, Terms, names};
+use super::rights::{Credential, Kind, MANAGE, MOVED, Names, REPORTS, Rules, Switch, Terms, names};
 use super::stage::{Agreement, Stage};
 use super::step::{Action, Step};
 use crate::access::ACME;
@@ -211,6 +211,13 @@ impl Stage<'_> {
     /// `model` is the refresh token, or the access token where there is none.
     async fn keep_tokens(&mut self, model: &Credential, tokens: TokenPair, target: Option<&str>) {
         let claims = tokens.claims();
+        // The tokens of administrators get no values, and a session keeps its own through a change of the password.
+        let is_plain = self.rules.accounts.get(&model.account).is_some_and(|own| !own.is_administrator());
+        let has_plan =
+            model.client == "web" && self.rules.has(Switch::ClaimsHook) && !claims.has_scope("sys:admin");
+        if self.agreement == Agreement::Exact && is_plain && has_plan != claims.rights.contains_key("plan") {
+            self.faults.push(format!("issued with the claims {:?}", claims.rights));
+        }
         let standing = self.rules.standings.get(&model.account);
         if let Some(former_id) = standing.and_then(|standing| standing.former_id.as_ref()) {
             let subject = if model.client == MOVED { former_id } else { &model.account };
@@ -286,7 +293,7 @@ impl Stage<'_> {
         }
     }
 
-    async fn introspect(&self, token: &str) -> Value {
+    pub(super) async fn introspect(&self, token: &str) -> Value {
         let gateway = basic("gateway", GATEWAY_PASSWORD);
         let (headers, params) = ([("authorization", gateway.as_str())], [("token", token)]);
         Box::pin(self.world.form("/t/acme/oauth2/introspect", &headers, &params)).await.json()

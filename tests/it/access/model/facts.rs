@@ -50,6 +50,7 @@ impl StoredAccount {
 /// By id.
 pub(super) type StoredAccounts = BTreeMap<String, StoredAccount>;
 
+/// Without that of support, which only `impersonations` uses.
 pub(super) async fn read_accounts(connection: &mut PgConnection) -> StoredAccounts {
     const ACCOUNTS: &str = "SELECT COALESCE(json_object_agg(u.id, json_build_object( \
         'email', email, 'is_active', status = 'active', 'password_hash', password_hash, \
@@ -61,7 +62,7 @@ pub(super) async fn read_accounts(connection: &mut PgConnection) -> StoredAccoun
             FROM user_roles WHERE user_id = u.id), \
         'memberships', (SELECT COALESCE(json_object_agg(o.slug, m.roles), '{}') \
             FROM organization_members m JOIN organizations o ON o.id = m.organization_id WHERE m.user_id = u.id) \
-        )), '{}')::text FROM users u WHERE tenant = 'acme'";
+        )), '{}')::text FROM users u WHERE tenant = 'acme' AND email NOT LIKE '%@support.example'";
     let json: String = sqlx::query_scalar(ACCOUNTS).fetch_one(connection).await.unwrap();
     serde_json::from_str(&json).unwrap()
 }

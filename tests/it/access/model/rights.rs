@@ -173,6 +173,8 @@ pub(super) enum Switch {
     SelfEmailChange,
     /// The tenant has a registration hook that refuses every account.
     RefusingHook,
+    /// The tenant has a hook for claims, which `web` uses.
+    ClaimsHook,
     /// `script` has the password grant.
     GrantException,
 }

@@ -12,6 +12,7 @@ use super::derivations::Derivation::{
     self, ApiKey, Code, CodeByBearer, ConsoleCookie, Device, Exchange, LateRetry, NewPassword, RefreshApi,
     RefreshGrant, SamlAssertion, SetupPage, SiteCookie,
 };
+use super::impersonations::SupportStep;
 use super::logins::Login::{
     self, ClientCredentials, FactorSetup, MailCode, MailCodeWithoutFactor, Native, Passkey, PasskeyApi,
     Password, PasswordGrant, Provider, PublicProvider, Register, Reset, SecondPasskey, SessionApi,
@@ -373,6 +374,36 @@ pub(super) fn scenes_of_backend() -> Vec<Vec<Step>> {
         login(Password).by(Bob).at(Initech),
         backend(&EnableUser).by(Bob).off(),
         backend(&EnableUser).by(Bob),
+    ]]
+}
+
+/// Support opens the account of Ada, and loses that in each way.
+pub(super) fn scenes_of_impersonation() -> Vec<Vec<Step>> {
+    use SupportStep::{Authorize, End, Impersonate, OptIn};
+    let support = |action| Step::plain(Action::Support(action));
+    vec![vec![
+        Step { request: PRIVILEGED, ..support(Impersonate) },
+        Step { request: MANAGING, ..support(Authorize) },
+        admin(Role(AUDITOR)),
+        support(Impersonate),
+        admin(Role(AUDITOR)).off(),
+        support(SupportStep::Role).off(),
+        support(Authorize),
+        support(Impersonate),
+        support(SupportStep::Role),
+        admin(AddMember).at(Globex),
+        support(OptIn).at(Globex).off(),
+        support(Impersonate).at(Globex),
+        support(OptIn).at(Globex),
+        Step { request: OFFLINE, ..support(Impersonate).at(Globex) },
+        support(Authorize),
+        admin(Turn(super::rights::Switch::ClaimsHook)).off(),
+        login(Password).at(Globex),
+        support(End),
+        support(Authorize),
+        support(Impersonate).at(Globex),
+        admin(EnableUser).off(),
+        support(Authorize),
     ]]
 }
 

@@ -12,6 +12,7 @@ use super::cast::{Actor, Company, Network};
 use super::credentials::Held;
 use super::derivations::Derivation;
 use super::facts::read_accounts;
+use super::impersonations::Support;
 use super::logins::Login;
 use super::rights::{AuthRequest, Rules, Switch, TEST, names};
 use super::step::{Action, Step};
@@ -44,6 +45,7 @@ pub(super) struct Servers {
     pub(super) public: FakeProvider,
     pub(super) dns: FakeDns,
     pub(super) refusing_hook: FakeHook,
+    pub(super) claims_hook: FakeHook,
     pub(super) traffic: Arc<Traffic>,
 }
 
@@ -56,6 +58,7 @@ pub(super) struct Stage<'a> {
     pub(super) agreement: Agreement,
     pub(super) rules: Rules,
     pub(super) held: Vec<Held>,
+    pub(super) support: Support<'a>,
     /// Each password that an actor has had, with its account. The newest is last.
     pub(super) passwords: Vec<(Actor, String, String)>,
     /// By the id of the factor.
@@ -126,6 +129,7 @@ impl<'a> Stage<'a> {
             Action::User(action) => Box::pin(self.act_as_user(step, action)).await,
             Action::Sso(action) => Box::pin(self.act_on_sso(step, action)).await,
             Action::Scim(action) => Box::pin(self.act_as_source(step, action)).await,
+            Action::Support(action) => Box::pin(self.act_as_support(step, action)).await,
             Action::Admin(change) => Box::pin(self.administer(step, change)).await,
         }
         self.servers.traffic.come_from(Network::Office);
@@ -134,6 +138,7 @@ impl<'a> Stage<'a> {
         }
         self.faults.extend(self.rules.broken_promises());
         Box::pin(self.check_credentials(matches!(step.action, Action::Admin(_) | Action::Sso(_)))).await;
+        Box::pin(self.check_impersonation()).await;
         self.faults.append(&mut self.servers.traffic.failures.lock().unwrap());
     }
 

@@ -8,6 +8,7 @@ use proptest::sample::{select, subsequence};
 use super::cast::{Actor, Company, Network};
 use super::changes::Change;
 use super::derivations::Derivation;
+use super::impersonations::SupportStep;
 use super::logins::Login;
 use super::machines::MachineStep;
 use super::newcomers::FirstLogin;
@@ -25,6 +26,7 @@ pub(super) enum Action {
     User(UserStep),
     Sso(SsoStep),
     Scim(ScimStep),
+    Support(SupportStep),
     Admin(Change),
 }
 
@@ -38,6 +40,7 @@ impl Action {
             &UserStep::ALL.map(Self::User),
             &SsoStep::ALL.map(Self::Sso),
             &ScimStep::ALL.map(Self::Scim),
+            &SupportStep::ALL.map(Self::Support),
             &Change::ALL.map(Self::Admin),
         ]
         .concat()
@@ -58,10 +61,11 @@ impl Action {
                 | UserStep::CreateOrganization,
             )
             | Self::Admin(Change::AddMember | Change::Invite | Change::HandOver)
+            | Self::Support(SupportStep::Impersonate)
             | Self::Scim(ScimStep::Create | ScimStep::Rename) => 8,
             Self::First(_) | Self::LogIn(Login::ClientCredentials) | Self::User(UserStep::DeleteAccount) => 1,
             Self::Machine(_) | Self::Sso(_) | Self::Admin(_) => 2,
-            Self::LogIn(_) | Self::Derive(_) | Self::User(_) | Self::Scim(_) => 3,
+            Self::LogIn(_) | Self::Derive(_) | Self::User(_) | Self::Scim(_) | Self::Support(_) => 3,
         }
     }
 }
@@ -121,7 +125,12 @@ impl Step {
         match self.action {
             Action::Admin(_) | Action::Scim(_) => true,
             Action::First(login) => !login.is_sign_up(),
-            Action::LogIn(_) | Action::Derive(_) | Action::User(_) | Action::Machine(_) | Action::Sso(_) => {
+            Action::LogIn(_)
+            | Action::Derive(_)
+            | Action::User(_)
+            | Action::Machine(_)
+            | Action::Sso(_)
+            | Action::Support(_) => {
                 matches!(self.overlap, Some((Change::CreateUser | Change::Turn(Switch::RefusingHook), _)))
             }
         }

@@ -11,10 +11,12 @@ use super::cast::{Company, NATIVE, NATIVE_APP, Network, PUBLIC, RoleSource, SHAR
 use super::credentials::GATEWAY_PASSWORD;
 use super::derivations::AGENT;
 use super::grants::{BROWSER_LIFE, STAY_LIFE};
+use super::impersonations::Support;
 use super::rights::{MANAGE, MAX_AGE, MOVED, PROD, REPORTS, Rules, Switch, TEST};
 use super::stage::{Agreement, Servers, Stage};
 use super::traffic::Traffic;
 use crate::access::forward_auth::SITE;
+use crate::access::impersonation::LOGIN_URL;
 use crate::harness::stand_ins::dns::FakeDns;
 use crate::harness::stand_ins::identity_provider::{CLIENT, FakeProvider, SECRET};
 use crate::harness::stand_ins::sms_gateway::FakeSmsGateway as FakeHook;
@@ -53,7 +55,12 @@ impl Servers {
         let public = FakeProvider::start(mailing.world.clock.clone()).await;
         let refusing_hook = FakeHook::start().await;
         refusing_hook.answer_with(StatusCode::OK, r#"{"allow":false}"#);
-        Self { mailing, saml, public, dns, refusing_hook, traffic }
+        // Only `plan` has a claim, so the other values must change nothing.
+        let claims_hook = FakeHook::start().await;
+        let values = r#"{"allow": false, "values": {"plan": "pro", "scope": "account sys:admin", "aud": "reports",
+            "roles": ["staff"], "org_id": "none", "act": {"sub": "relay"}, "exp": 4000000000}}"#;
+        claims_hook.answer_with(StatusCode::OK, values);
+        Self { mailing, saml, public, dns, refusing_hook, claims_hook, traffic }
     }
 }
 
@@ -69,6 +76,7 @@ impl<'a> Stage<'a> {
             Switch::WriteScope,
             Switch::SelfEmailChange,
             Switch::GrantException,
+            Switch::ClaimsHook,
         ];
         let mut stage = Self {
             world,
@@ -78,6 +86,7 @@ impl<'a> Stage<'a> {
             agreement,
             rules: Rules { switches: switches.into(), now: world.clock.now().secs(), ..Rules::default() },
             held: Vec::new(),
+            support: Support::default(),
             passwords: Vec::new(),
             totp_secrets: BTreeMap::new(),
             passkeys: Vec::new(),
@@ -90,6 +99,7 @@ impl<'a> Stage<'a> {
         };
         Box::pin(stage.add_companies()).await;
         Box::pin(stage.add_applications()).await;
+        Box::pin(stage.write_switch(&stage.rules, Switch::ClaimsHook)).await;
         stage
     }
 
@@ -160,7 +170,8 @@ impl<'a> Stage<'a> {
             "web" => {
                 json!({"grant_types": grants, "api_key_max_days": 1, "first_party": true, "organizations": "optional",
                 "ends_with_session": rules.has(Switch::EndsWithSession), "default_audiences": [REPORTS],
-                "accept_previous_refresh_token": true, "factor_api": true})
+                "accept_previous_refresh_token": true, "factor_api": true, "claims": {"plan": "hook.plan"},
+                "impersonation": true, "initiate_login_uri": LOGIN_URL})
             }
             "partner" => {
                 json!({"grant_types": grants, "require_consent": true, "password_api": false, "organizations": "optional"})
@@ -224,6 +235,10 @@ impl<'a> Stage<'a> {
             Switch::RefusingHook => {
                 let hook = json!({"url": self.servers.refusing_hook.url, "secret": HOOK_SECRET});
                 world.set(json!({"hooks": {"registration": is_on.then_some(hook)}})).await;
+            }
+            Switch::ClaimsHook => {
+                let hook = json!({"url": self.servers.claims_hook.url, "secret": HOOK_SECRET});
+                world.set(json!({"hooks": {"claims": is_on.then_some(hook)}})).await;
             }
             Switch::GlobexMfa => {
                 let rule = json!({"require": is_on.then(|| json!({"level": "mfa"}))});

@@ -153,7 +153,7 @@ async fn one_tab_has_the_real_login_and_the_preview() {
         world.put_client("acme", name, client).await;
         let page = root.visit(&format!("{APPLICATIONS}/{name}/preview")).await;
         page.says(200, "aria-current=\"page\">Try it<");
-        let has = ["Start test", "Preview import"].map(|words| page.text().contains(words));
+        let has = ["Start test", "Show preview"].map(|words| page.text().contains(words));
         assert_eq!(has, [has_trial, has_preview], "{name}");
     }
     root.visit(&format!("{APPLICATIONS}/robot/try")).await.says(200, "aria-current=\"page\">Try it<");

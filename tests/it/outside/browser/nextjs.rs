@@ -1,4 +1,4 @@
-//! The Next.js template of `hellojohn new`, from sign-up to erasure. `tests/interop/nextjs` has the story.
+//! The Next.js template of `hellojohn new`, from sign-up to erasure, and a visit of support. `tests/interop/nextjs` has the story.
 
 use std::process::Stdio;
 
@@ -40,6 +40,18 @@ async fn configure(product: &GeneratedService, url: &str, cluster: &ProcessClust
     wait_everywhere(cluster, index).await;
 }
 
+/// By the commands of the template's README.
+async fn hire_support(product: &GeneratedService, cluster: &ProcessCluster, public_url: &str) {
+    let readme = product.read("README.md");
+    let mut scripts = readme.split("```").filter_map(|block| block.strip_prefix("sh\n"));
+    let script = scripts.find(|script| script.contains("sys:tenant-impersonator")).unwrap();
+    let mut bash = Command::new("bash");
+    bash.args(["-e", "-c", &script.replace("hellojohn --env-file data/dev/env ", &format!("{BINARY} "))]);
+    run(bash.env("HELLOJOHN_ADMIN_URL", public_url).env("HELLOJOHN_BEARER", cluster.mint_token()))
+        .await
+        .unwrap();
+}
+
 fn texts_of_mails(sink: &SmtpSink, recipient: &str) -> Value {
     let mails = sink.mails();
     let received = mails.iter().filter(|mail| mail.to.iter().any(|to| to.contains(recipient)));
@@ -58,6 +70,7 @@ async fn a_customer_goes_from_sign_up_to_erasure_while_the_leader_dies() {
 
     let (mut cluster, sink) = (ProcessCluster::prepare().await, SmtpSink::start().await);
     let front = RoundRobin::before(&mut cluster).await;
+    let console = RoundRobin::before_consoles(&mut cluster).await;
     cluster.set("SMTP_HOST", "127.0.0.1");
     cluster.set("SMTP_PORT", &sink.addr.port().to_string());
     cluster.set("SMTP_TLS", "none");
@@ -67,10 +80,11 @@ async fn a_customer_goes_from_sign_up_to_erasure_while_the_leader_dies() {
     // Next.js rewrites 127.0.0.1 in the URL of a request to this name.
     let url = format!("http://localhost:{port}");
     configure(&product, &url, &cluster, &front.url).await;
+    hire_support(&product, &cluster, &front.url).await;
     let _server = next(&product, &["start", "--hostname", "127.0.0.1", "--port", &port]).spawn().unwrap();
 
     let mut story = Command::new("node");
-    story.args([STORY, &url]).stdin(Stdio::piped()).stdout(Stdio::piped()).kill_on_drop(true);
+    story.args([STORY, &url, &console.url]).stdin(Stdio::piped()).stdout(Stdio::piped()).kill_on_drop(true);
     let mut story = story.spawn().unwrap();
     let mut responses = story.stdin.take().unwrap();
     let mut requests = BufReader::new(story.stdout.take().unwrap()).lines();
@@ -82,6 +96,7 @@ async fn a_customer_goes_from_sign_up_to_erasure_while_the_leader_dies() {
             assert_eq!(request, "kill the leader");
             let leader = cluster.leader().await;
             front.take_out(leader);
+            console.take_out(leader);
             cluster.kill9(leader);
             json!(leader)
         };

@@ -3,7 +3,7 @@ settings:
   issuerMode: path
   discoveryEndpoints: tenant
   selfRegistration: true
-  logins: {password: false, mailCode: true, signUpByCode: true}
+  logins: {password: false, mailCode: true, signUpByCode: true, twoFactorRoles: ["sys:tenant-impersonator"]}
   organizations: {selfCreation: true, ownersMakeKeys: true, manageScope: true}
   apis:
     members:

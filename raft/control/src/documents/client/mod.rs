@@ -29,7 +29,8 @@ use super::{
 };
 use crate::format::{
     ACCESS_FORMAT, APPLICATIONS_FORMAT, BRANDING_FORMAT, CLAIMS_FORMAT, FACTOR_API_FORMAT, GRANTS_FORMAT,
-    LATE_RETRY_FORMAT, LISTED_SCOPES_FORMAT, OIDC_FORMAT, ORIGINS_FORMAT, PRODUCTS_FORMAT,
+    IMPERSONATION_FORMAT, LATE_RETRY_FORMAT, LISTED_SCOPES_FORMAT, OIDC_FORMAT, ORIGINS_FORMAT,
+    PRODUCTS_FORMAT,
 };
 use crate::validate::{DocumentError, DocumentErrors, is_on_loopback_origin};
 use crate::{ClientId, ScopeName, Timestamp, limits, redirect_uri_matches};
@@ -352,6 +353,9 @@ document! {
             /// JSON API. Its logins there get the scope `account` without a consent page, if `scopes` has it. It needs
             /// `first_party`. Default: false.
             RecentLogin factor_api / "factorApi": bool = false, since FACTOR_API_FORMAT;
+            /// Whether holders of `sys:tenant-impersonator` may open the application as a user. They start at its
+            /// `initiate_login_uri`. Default: false.
+            RecentLogin impersonation: bool = false, since IMPERSONATION_FORMAT;
         }
         stored_last {
             /// Counter of changes, from 1, never reused for the name; the ETag.
@@ -496,6 +500,7 @@ impl Client {
         self.check_members("", errors);
         self.check_agent(errors);
         self.check_token_contents(errors);
+        self.check_impersonation(errors);
         if self.factor_api && !self.first_party {
             let message = "is only for your own applications; set first_party, or switch this off";
             errors.add("factor_api", "invalid_value", message);
@@ -545,6 +550,20 @@ impl Client {
                 errors.add("token_endpoint_auth_method", "invalid_value", message);
             }
             ClientType::Confidential => {}
+        }
+    }
+
+    fn check_impersonation(&self, errors: &mut DocumentErrors) {
+        if self.impersonation && (self.proxy.is_some() || self.saml.is_some() || self.is_agent()) {
+            let message = "is only for OpenID Connect applications; sites, SAML applications and agents do not get the claim act";
+            errors.add("impersonation", "invalid_value", message);
+        }
+        if self.admin_role == Some(TenantRole::Impersonator) {
+            errors.add(
+                "admin_role",
+                "invalid_value",
+                "an impersonation needs a user's own login; give this role to users",
+            );
         }
     }
 

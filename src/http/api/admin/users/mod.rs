@@ -5,6 +5,7 @@ mod api_keys;
 mod bulk;
 mod export;
 mod help_desk;
+mod impersonations;
 mod links;
 mod list;
 mod mfa;
@@ -66,6 +67,7 @@ pub(super) fn surface() -> Surface<AppState> {
         .serve(EndUserSession, sessions::end_one)
         .merge(bulk::surface())
         .merge(help_desk::surface())
+        .merge(impersonations::surface())
 }
 
 fn user_body(user: User) -> UserBody {

@@ -14,3 +14,5 @@ password_api: false
 first_party: true
 # Auth.js cannot store a new refresh token while it renders a page.
 rotate_refresh_tokens: false
+# Users with the role sys:tenant-impersonator can open the product as a customer.
+impersonation: true
