@@ -88,12 +88,17 @@ impl RepeatedForms {
         let mut has_claim = had_claim;
         let wait = async {
             loop {
-                let (now, mut work) = (self.0.clock.now(), self.0.stores.begin(&entry.tenant).await?);
-                let is_first =
-                    may_claim && work.form_answers().claim(&key.hash, now, now.plus(LONGEST_WAIT)).await?;
-                let sealed = if is_first { None } else { work.form_answers().find(&key.hash, now).await? };
-                has_claim |= is_first;
-                work.commit_without_waiting_for_disk().await?;
+                let (now, hash) = (self.0.clock.now(), key.hash);
+                // After an error or a timeout, nobody knows whether the claim was stored.
+                has_claim |= may_claim;
+                let claim = self.0.stores.write_once(&entry.tenant, async move |work| {
+                    if may_claim && work.form_answers().claim(&hash, now, now.plus(LONGEST_WAIT)).await? {
+                        return Ok((true, None));
+                    }
+                    Ok((false, work.form_answers().find(&hash, now).await?))
+                });
+                let (is_first, sealed) = claim.await?;
+                has_claim = had_claim || is_first;
                 if is_first || had_claim && sealed.is_none() {
                     return Ok(Some(FormTurn::First(FormClaim { entry, key })));
                 }
@@ -161,13 +166,11 @@ impl RepeatedForms {
             .map(|answer| key.seal(self.0.rng.as_ref(), &answer))
             .transpose()
             .map_err(Error::internal)?;
-        let mut work = self.0.stores.begin(&entry.tenant).await?;
-        match sealed {
-            Some(sealed) => {
-                work.form_answers().keep(&key.hash, &sealed, self.0.clock.now().plus(KEPT_FOR)).await?;
-            }
-            None => work.form_answers().release(&key.hash).await?,
-        }
-        Ok(work.commit_without_waiting_for_disk().await?)
+        let (hash, end) = (key.hash, self.0.clock.now().plus(KEPT_FOR));
+        let write = self.0.stores.write_once(&entry.tenant, async move |work| match sealed {
+            Some(sealed) => work.form_answers().keep(&hash, &sealed, end).await,
+            None => work.form_answers().release(&hash).await,
+        });
+        write.await
     }
 }

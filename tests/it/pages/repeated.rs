@@ -112,3 +112,26 @@ async fn a_refusal_is_not_kept() {
     assert_eq!(world.count("SELECT count(*) FROM form_answers").await, 0);
     world.end().await;
 }
+
+/// The style is most of the page that leads on from a login.
+#[tokio::test]
+async fn a_repeated_login_gets_the_same_page_although_its_style_is_not_stored() {
+    let world = World::with_apps().await;
+    world.register("acme", ANN).await;
+    for theme in ["auto", "light", "dark"] {
+        world.wait_for_newest_format().await;
+        world.set(serde_json::json!({"branding": {"theme": theme}})).await;
+        let mut ann = world.visitor();
+        let page = ann.open_login(&crate::oauth::ASK).await;
+        let (action, token) = (page.action(), page.token());
+        let form = [("csrf_token", token.as_str()), ("email", ANN), ("password", PASSWORD)];
+        let (first, again) = (ann.post(&action, &[], &form).await, ann.post(&action, &[], &form).await);
+        assert!(first.goes_to().contains("authorize") && first.text().len() > 15_000);
+        assert_eq!(first.text(), again.text());
+        for name in ["content-security-policy", "set-cookie"] {
+            assert_eq!(first.answer.header(name), again.answer.header(name));
+        }
+    }
+    assert_eq!(world.count("SELECT count(*) FROM form_answers WHERE length(sealed) < 3000").await, 3);
+    world.end().await;
+}

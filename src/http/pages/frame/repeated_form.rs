@@ -10,11 +10,13 @@ use axum::http::request::Parts;
 use axum::http::{HeaderMap, header};
 use axum::response::{IntoResponse as _, Response};
 use hellojohn_control::Slug;
+use hellojohn_control::documents::BrandTheme;
 use hellojohn_service::Error;
 use hellojohn_service::request::form_answers::FormTurn;
 use serde::{Deserialize, Serialize};
 use zeroize::Zeroizing;
 
+use super::brand_style::base_style;
 use super::csrf::{check_answer_form, check_form, form_cookie_name};
 use super::page_request::{PageRequest, tenant_in_path};
 use crate::ApiError;
@@ -37,6 +39,36 @@ struct KeptAnswer {
     status: u16,
     headers: Vec<(String, String)>,
     body: String,
+    /// The theme and the hash of the style that was cut out of the body. It is nine tenths of a page, and every node has it.
+    #[serde(default)]
+    base_style: Option<(BrandTheme, String)>,
+}
+
+/// Where the style of every page was.
+const EMPTY_STYLE: &str = "<style></style>";
+
+impl KeptAnswer {
+    fn cut_base_style(&mut self) {
+        for theme in [BrandTheme::Auto, BrandTheme::Light, BrandTheme::Dark] {
+            let (style, hash) = base_style(theme);
+            let element = format!("<style>{style}</style>");
+            if self.body.contains(&element) {
+                self.body = self.body.replacen(&element, EMPTY_STYLE, 1);
+                self.base_style = Some((theme, hash.to_owned()));
+                return;
+            }
+        }
+    }
+
+    /// During an upgrade this node can have another style, so the Content-Security-Policy gets its hash.
+    fn restore_base_style(&mut self) {
+        let Some((theme, former_hash)) = self.base_style.take() else { return };
+        let (style, hash) = base_style(theme);
+        self.body = self.body.replacen(EMPTY_STYLE, &format!("<style>{style}</style>"), 1);
+        for (_, value) in &mut self.headers {
+            *value = value.replace(&former_hash, hash);
+        }
+    }
 }
 
 /// Calls `handler`, unless the same form has an answer.
@@ -122,13 +154,17 @@ async fn keep(response: Response, cookies: Vec<(String, String)>) -> (Response, 
     let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
     let headers =
         parts.headers.iter().map(|(name, value)| (name.to_string(), text(value.as_bytes()))).collect();
-    let kept = KeptAnswer { cookies, status: parts.status.as_u16(), headers, body: text(&body) };
+    let mut kept =
+        KeptAnswer { cookies, status: parts.status.as_u16(), headers, body: text(&body), base_style: None };
+    kept.cut_base_style();
     (Response::from_parts(parts, Body::from(body)), serde_json::to_vec(&kept).ok())
 }
 
 /// The kept answer, if the request comes from the same browser. It has the cookies from before or after that answer.
 fn give_again(kept: &[u8], sent: &HeaderMap) -> Option<Response> {
-    let KeptAnswer { cookies, status, headers, body } = serde_json::from_slice(kept).ok()?;
+    let mut kept: KeptAnswer = serde_json::from_slice(kept).ok()?;
+    kept.restore_base_style();
+    let KeptAnswer { cookies, status, headers, body, .. } = kept;
     let is_same = cookies.iter().all(|(name, before)| {
         let now = cookie(sent, name);
         let set = format!("{name}={now};");

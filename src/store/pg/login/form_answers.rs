@@ -1,4 +1,6 @@
 //! The sealed answers to forms of pages, by the hash of the form.
+//!
+//! Each write is a transaction of its own that does not wait for the disk, because a lost row only makes a form run again.
 
 use hellojohn_control::Timestamp;
 
@@ -10,14 +12,25 @@ use crate::unit_of_work::UnitOfWork;
 #[derive(Debug)]
 pub struct FormAnswers<'a>(pub(crate) &'a mut UnitOfWork);
 
-const CLAIM: &str = "INSERT INTO form_answers AS f (tenant, hash, expires_at) VALUES ($1, $2, $4) \
-    ON CONFLICT (tenant, hash) DO UPDATE SET sealed = NULL, expires_at = $4 WHERE f.expires_at <= $3";
+macro_rules! without_waiting_for_disk {
+    ($write:literal) => {
+        concat!($write, " RETURNING set_config('synchronous_commit', 'off', true)")
+    };
+}
+
+const CLAIM: &str = without_waiting_for_disk!(
+    "INSERT INTO form_answers AS f (tenant, hash, expires_at) VALUES ($1, $2, $4) \
+     ON CONFLICT (tenant, hash) DO UPDATE SET sealed = NULL, expires_at = $4 WHERE f.expires_at <= $3"
+);
 
 const FIND: &str = "SELECT sealed FROM form_answers WHERE tenant = $1 AND hash = $2 AND expires_at > $3";
 
-const KEEP: &str = "UPDATE form_answers SET sealed = $3, expires_at = $4 WHERE tenant = $1 AND hash = $2";
+const KEEP: &str = without_waiting_for_disk!(
+    "UPDATE form_answers SET sealed = $3, expires_at = $4 WHERE tenant = $1 AND hash = $2"
+);
 
-const RELEASE: &str = "DELETE FROM form_answers WHERE tenant = $1 AND hash = $2 AND sealed IS NULL";
+const RELEASE: &str =
+    without_waiting_for_disk!("DELETE FROM form_answers WHERE tenant = $1 AND hash = $2 AND sealed IS NULL");
 
 impl FormAnswers<'_> {
     /// Takes the form until `end`. False if another request has it, or has answered it.
