@@ -5,6 +5,7 @@ mod counts;
 mod installation;
 mod long_lists;
 mod reads;
+mod round_trips;
 
 use std::collections::BTreeMap;
 
