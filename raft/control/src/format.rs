@@ -91,6 +91,9 @@ pub const CLAIMS_HOOK_FORMAT: u16 = 9;
 /// The first format with impersonation. Older nodes know neither its role nor the limits of its sessions.
 pub const IMPERSONATION_FORMAT: u16 = 9;
 
+/// The first format with an hourly audit of refreshes, and with refreshes without an ID token.
+pub const LEAN_REFRESH_FORMAT: u16 = 9;
+
 /// The format of the first published release. A cluster below it was just formed, and no older release exists to which
 /// its nodes could go back.
 pub const FIRST_PUBLISHED_FORMAT: u16 = REGISTRATION_FORMAT;

@@ -307,6 +307,7 @@ fn show(answer: &ApiAnswer<ShownTenant>, context: &mut CommandContext<'_>) -> Re
             ("pushed requests", cell(field!(Tenant.settings.pushed_requests).of(body))),
             ("days of audit", cell(field!(Tenant.settings.audit.retention_days).of(body))),
             ("audits refreshes", cell(field!(Tenant.settings.audit.refreshes).of(body))),
+            ("audits them hourly", cell(field!(Tenant.settings.audit.hourly_refreshes).of(body))),
             ("revision", cell(field!(Tenant.revision).of(body))),
             ("updated", cell(field!(Tenant.updated_at).of(body))),
         ]);

@@ -252,6 +252,7 @@ const PLACES: &[FieldPlace] = &[
             ("require_dpop", &[OAuth]),
             ("rotate_refresh_tokens", &[OAuthWithUsers]),
             ("accept_previous_refresh_token", &[OAuthWithUsers]),
+            ("id_token_on_refresh", &[OAuthWithUsers]),
         ],
     ),
     (

@@ -54,7 +54,7 @@ pub fn deciding_client(client: &Client) -> Client {
     clear!(client: redirect_uris post_logout_redirect_uris allowed_origins response_modes);
     clear!(client: backchannel_logout_uri backchannel_logout_session_required);
     clear!(client: access_ttl_seconds refresh_ttl_seconds require_consent first_party factor_api require_pkce);
-    clear!(client: rotate_refresh_tokens accept_previous_refresh_token impersonation);
+    clear!(client: rotate_refresh_tokens accept_previous_refresh_token id_token_on_refresh impersonation);
     clear!(client: scopes default_scopes claims claim_sources service_claims service_roles);
     if let Some(access) = &mut client.access {
         clear!(access: contact);

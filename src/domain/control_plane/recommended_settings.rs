@@ -2,7 +2,7 @@
 
 use hellojohn_control::documents::{DiscoveryEndpoints, IssuerMode, Tenant};
 use hellojohn_control::field;
-use hellojohn_control::format::ACCESS_FORMAT;
+use hellojohn_control::format::{ACCESS_FORMAT, LEAN_REFRESH_FORMAT};
 use serde_json::{Value, json};
 use url::Url;
 
@@ -16,6 +16,9 @@ pub fn recommended_tenant(format: u16, public_url: &Url) -> Value {
         field!(Tenant.settings.password_policy.refuse_predictable).set(&mut patch, json!(true));
         field!(Tenant.settings.events.enabled).set(&mut patch, json!(true));
         add_passkeys(&mut patch, public_url);
+    }
+    if format >= LEAN_REFRESH_FORMAT {
+        field!(Tenant.settings.audit.hourly_refreshes).set(&mut patch, json!(true));
     }
     patch
 }

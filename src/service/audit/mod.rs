@@ -60,16 +60,6 @@ impl UserStores {
         Ok(())
     }
 
-    /// Whether the tenant's settings let the event have a row, and a copy for log collectors.
-    pub(super) fn is_audited<E: AuditEvent>(&self, event: &E) -> bool {
-        match event.of_account() {
-            Some(AccountEvent {
-                action: AccountAction::Refresh, outcome: AuditOutcome::Ok, tenant, ..
-            }) => self.view().tenant(tenant).is_none_or(|entry| entry.tenant.settings.audits_refreshes()),
-            _ => true,
-        }
-    }
-
     pub(super) fn event_row<E: AuditEvent>(&self, event: &E) -> AuditRow {
         let at = self.now();
         event.row(self.event_id(at, 0), at)
@@ -103,12 +93,7 @@ impl UserStores {
             work.audit().attach_changes(&mut rows)?;
             let reported: Vec<_> =
                 events.iter().zip(&rows).flat_map(|(event, row)| self.events_of_audit(event, row)).collect();
-            let stored: Vec<_> = events
-                .iter()
-                .zip(rows)
-                .filter_map(|(event, row)| self.is_audited(event).then_some(row))
-                .collect();
-            work.audit().insert(&stored).await?;
+            work.audit().insert(&rows).await?;
             work.report_all(reported);
         }
         Ok(())

@@ -18,17 +18,13 @@ impl UserStores {
     pub(crate) fn events_of_audit<E: AuditEvent>(&self, event: &E, row: &AuditRow) -> Vec<NewEvent> {
         let view = self.view();
         let tenant = event.tenant().and_then(|slug| view.tenant(slug)).map(|entry| &*entry.tenant);
-        let mut events = if self.is_audited(event) {
-            // The collectors for all tenants belong to other tenants.
-            self.audit_copies(&self.plane().whole_view(), tenant, || row.clone())
-        } else {
-            Vec::new()
-        };
+        // The collectors for all tenants belong to other tenants.
+        let mut events = self.audit_copies(&self.plane().whole_view(), tenant, || row.clone());
         events.extend(event.of_account().and_then(|event| self.event_of_account(event)));
         events
     }
 
-    fn event_of_account(&self, event: &AccountEvent<'_>) -> Option<NewEvent> {
+    pub(crate) fn event_of_account(&self, event: &AccountEvent<'_>) -> Option<NewEvent> {
         let view = self.view();
         let settings = view
             .tenant(event.tenant)

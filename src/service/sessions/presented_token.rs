@@ -79,7 +79,7 @@ impl UserStores {
         token: &OpaqueToken,
         presented: PresentedToken,
     ) -> Option<KnownToken> {
-        let PresentedToken { row, current, family } = presented;
+        let PresentedToken { row, current, family, .. } = presented;
         let standing = match (row, current) {
             (None, None) => return None,
             (Some(row), None) if row.used_at.is_some() => TokenStanding::UsedStored(row),

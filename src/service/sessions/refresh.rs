@@ -5,6 +5,7 @@
 //! see the result. Every invalid token gets the same answer; the log has the reason. Rare branches box their futures, to keep
 //! that of the common one small.
 
+use std::net::IpAddr;
 use std::time::Duration;
 
 use hellojohn_control::documents::{Client, ClientOrganizations, ClientType};
@@ -80,6 +81,8 @@ struct PresentedRefresh<'a> {
     user: &'a User,
     /// If they were read with the token.
     roles: Option<&'a HeldRoles>,
+    /// That of the session's newest audited refresh.
+    audited_ip: Option<IpAddr>,
     now: Timestamp,
 }
 
@@ -95,6 +98,15 @@ impl<'a> PresentedRefresh<'a> {
             target: Some(family.id.0),
             client_id: Some(family.client_id.as_str()),
         }
+    }
+
+    /// With an hourly audit, a refresh needs no row if the previous one was in the same hour and from the same IP address.
+    /// Retries are rare and can show a theft, so they keep theirs.
+    fn is_audited(&self) -> bool {
+        let (settings, hour) = (&self.entry.tenant.settings, |at: Timestamp| at.secs() / 3600);
+        let is_routine = matches!(&self.presented.standing, TokenStanding::Unused(previous)
+            if hour(previous.issued_at) == hour(self.now) && self.audited_ip == Some(self.requester.ip));
+        settings.audits_refreshes() && !(is_routine && settings.audits_refreshes_hourly())
     }
 }
 
@@ -148,8 +160,9 @@ impl Sessions {
         let mut supplied = None;
         for _ in 0..MAX_READS {
             let found = database.find_presented_token(token.tenant(), locator_of(&token), with_roles).await;
-            let TokenWithUser { presented, user, roles } =
+            let TokenWithUser { mut presented, user, roles } =
                 found?.ok_or_else(|| invalid_token("unknown token"))?;
+            let audited_ip = presented.audited_ip.take().and_then(|ip| ip.parse().ok());
             let presented = self.0.stores.recognise_refresh_token(&token, presented);
             let presented = presented.ok_or_else(|| invalid_token("unknown token"))?;
             let now = self.0.clock.now();
@@ -163,6 +176,7 @@ impl Sessions {
                 presented: &presented,
                 user: &user,
                 roles: roles.as_ref(),
+                audited_ip,
                 now,
             };
             if let Some(tokens) = self.exchange_presented(&database, &case, &mut supplied).await? {
@@ -219,7 +233,8 @@ impl Sessions {
         let terms = NewTokenTerms { view, entry, client, family, scope: grant.scope(), now };
         let (successor, change) = self.choose_successor(&terms, case.token, source)?;
         let tokens = self.sign_tokens(case, client, family, (grant, hook_values.clone()), &successor).await?;
-        let session = RefreshedSession { entry, family, switch, hook_values, event };
+        let session =
+            RefreshedSession { entry, family, switch, hook_values, event, is_audited: case.is_audited() };
         Ok(self.store_refresh(database, &session, change).await?.then(|| tokens.counted()))
     }
 
@@ -345,7 +360,7 @@ impl Sessions {
             role_claims: &role_claims,
             nonce: None,
         };
-        self.0.tokens.issue(&grant, Some(SecretString::from(successor.expose())), now)
+        self.0.tokens.issue_at_refresh(&grant, SecretString::from(successor.expose()), now)
     }
 
     async fn with_username_alone(&self, entry: &TenantEntry, user: &User) -> Result<User> {

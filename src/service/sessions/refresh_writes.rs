@@ -32,6 +32,8 @@ pub(super) struct RefreshedSession<'a> {
     /// What the hook for claims has supplied, if the tokens use it.
     pub(super) hook_values: Option<HookValues>,
     pub(super) event: AccountEvent<'a>,
+    /// Whether the event gets a row, and a copy for log collectors. It is logged in any case.
+    pub(super) is_audited: bool,
 }
 
 impl RefreshedSession<'_> {
@@ -97,12 +99,13 @@ impl Sessions {
         replacement: TokenReplacement,
     ) -> Result<bool> {
         let (stores, event) = (&self.0.stores, &session.event);
-        let rotation = TokenRotation {
-            replacement,
-            event: stores.event_row(event),
-            is_audited: stores.is_audited(event),
+        let rotation =
+            TokenRotation { replacement, event: stores.event_row(event), is_audited: session.is_audited };
+        let events = if session.is_audited {
+            stores.events_of_audit(event, &rotation.event)
+        } else {
+            Vec::from_iter(stores.event_of_account(event))
         };
-        let events = stores.events_of_audit(event, &rotation.event);
         let is_rotated = if events.is_empty() && session.switch.is_none() && session.hook_values.is_none() {
             database.rotate_refresh_token(rotation).await?
         } else {
@@ -140,13 +143,23 @@ impl Sessions {
     ) -> Result<bool> {
         Box::pin(async move {
             let mut work = self.0.stores.begin(&session.entry.tenant).await?;
+            let (stores, event) = (&self.0.stores, session.event);
             if let Some(renewal) = renewal
-                && !work.refresh_tokens().renew(renewal).await?
+                && !work
+                    .refresh_tokens()
+                    .renew(renewal, session.is_audited.then_some(event.requester.ip))
+                    .await?
             {
                 return Ok(false);
             }
             session.store_changes(&mut work).await?;
-            self.0.stores.commit_with_audit(work, &[session.event]).await?;
+            if session.is_audited {
+                stores.commit_with_audit(work, &[event]).await?;
+            } else {
+                work.report_all(Vec::from_iter(stores.event_of_account(&event)));
+                work.commit().await?;
+                event.log();
+            }
             Ok(true)
         })
         .await

@@ -297,6 +297,26 @@ impl TokenIssuer {
         refresh: Option<SecretString>,
         now: Timestamp,
     ) -> Result<TokenSet> {
+        self.sign_set(grant, refresh, true, now)
+    }
+
+    /// The same for a refresh, whose response may lack the ID token (OpenID Connect Core §12.2).
+    pub(crate) fn issue_at_refresh(
+        &self,
+        grant: &AuthorizedGrant<'_>,
+        refresh: SecretString,
+        now: Timestamp,
+    ) -> Result<TokenSet> {
+        self.sign_set(grant, Some(refresh), grant.client.id_token_on_refresh, now)
+    }
+
+    fn sign_set(
+        &self,
+        grant: &AuthorizedGrant<'_>,
+        refresh: Option<SecretString>,
+        with_id_token: bool,
+        now: Timestamp,
+    ) -> Result<TokenSet> {
         let lifetime = self.access_lifetime(grant, now);
         let mut claims = self.claims(grant, now, now.plus(lifetime));
         let (refresh, refresh_expires_in) = match refresh {
@@ -313,6 +333,9 @@ impl TokenIssuer {
             let signed = self
                 .sign_access_token(grant.view, grant.entry, grant.client, &mut claims, lifetime, now)
                 .and_then(|access| {
+                    if !with_id_token {
+                        return Ok((None, access));
+                    }
                     let mut rights = grant.rights.of_user(&claims.rights, grant.user);
                     rights.extend(list.clone());
                     Ok((self.id_token(grant, rights, &access, now)?, access))

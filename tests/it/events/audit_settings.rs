@@ -7,8 +7,10 @@ use serde_json::json;
 
 use super::audit::capture;
 use crate::harness::sweeps::make_due;
+use crate::limits::routes::from;
+use crate::oauth::{ASK, CALLBACK, VERIFIER, basic, encoded, with};
 use crate::roles::tenant_roles::ADMIN;
-use crate::world::{Choice, TokenPair, World};
+use crate::world::{Choice, TokenPair, World, call};
 
 const DAY: Duration = Duration::from_hours(24);
 
@@ -148,4 +150,51 @@ async fn the_audit_of_an_unknown_tenant_stays_until_a_record_shows_its_deletion(
         assert_eq!(world.count("SELECT count(*) FROM audit_events WHERE tenant = 'gone'").await, 0);
         world.end().await;
     }
+}
+
+#[tokio::test]
+async fn an_hourly_audit_keeps_each_new_hour_each_new_ip_address_and_each_retry() {
+    const ROWS: &str = "SELECT count(*) FROM audit_events WHERE action = 'token.refresh' AND outcome = 'ok'";
+    let world = World::with_apps().await;
+    world.wait_for_newest_format().await;
+    world.set(json!({"audit": {"hourlyRefreshes": true}})).await;
+    let cookie = world.log_in_browser("ann@example.com").await;
+    let header = basic("server", &world.secret("acme", "server").await);
+    let refresh = async |token: &str, ip: &str| {
+        let form = encoded(&[("grant_type", "refresh_token"), ("refresh_token", token)]);
+        let mut request = from(ip, call("POST", "/oauth2/token", None, &form));
+        for (name, value) in
+            [("authorization", header.as_str()), ("content-type", "application/x-www-form-urlencoded")]
+        {
+            request.headers_mut().insert(name, value.parse().unwrap());
+        }
+        let before = world.count(ROWS).await;
+        let next = TokenPair::of(&world.send(request).await).refresh;
+        (next, world.count(ROWS).await - before)
+    };
+    for rotates in [true, false] {
+        world.put_client("acme", "server", json!({"rotate_refresh_tokens": rotates})).await;
+        let code = world.auth_code(&cookie, &with(&ASK, &[("client_id", "server")])).await;
+        let grant = [
+            ("grant_type", "authorization_code"),
+            ("redirect_uri", CALLBACK),
+            ("code", &code),
+            ("code_verifier", VERIFIER),
+        ];
+        let mut token =
+            TokenPair::of(&world.form("/oauth2/token", &[("authorization", &header)], &grant).await).refresh;
+        let (home, away) = ("192.0.2.1", "2001:db8::1");
+        for (hours, ip, rows) in
+            [(0, home, 1), (0, home, 0), (0, away, 1), (0, away, 0), (0, home, 1), (1, home, 1), (0, home, 0)]
+        {
+            world.clock.advance(Duration::from_hours(hours));
+            let (next, added) = refresh(&token, ip).await;
+            assert_eq!(added, rows, "{rotates} {hours} {ip}");
+            if rotates {
+                assert_eq!(refresh(&token, ip).await, (next.clone(), 1), "a retry");
+            }
+            token = next;
+        }
+    }
+    world.end().await;
 }

@@ -4,7 +4,7 @@ mod behaviour;
 pub(crate) mod bots;
 mod breached_passwords;
 mod outages;
-mod routes;
+pub(crate) mod routes;
 mod secrets;
 
 use std::collections::BTreeMap;

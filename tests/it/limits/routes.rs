@@ -28,7 +28,7 @@ fn limited(settings: &[(&'static str, &str)]) -> Choice {
 }
 
 /// The request as if it came from this peer.
-fn from(peer: &str, mut request: Request<Body>) -> Request<Body> {
+pub(crate) fn from(peer: &str, mut request: Request<Body>) -> Request<Body> {
     let peer = format!("{peer}:1").parse().or_else(|_| format!("[{peer}]:1").parse()).unwrap();
     request.extensions_mut().insert(Connection { peer, tls: false });
     request

@@ -79,3 +79,20 @@ async fn a_token_that_works_without_the_clients_credentials_still_rotates() {
     assert_ne!(TokenPair::of(&refresh(&world, &header, &second).await).refresh, second);
     world.end().await;
 }
+
+#[tokio::test]
+async fn a_client_can_do_without_an_id_token_at_each_refresh() {
+    let (world, header, token) = Box::pin(world_with_session()).await;
+    assert!(refresh(&world, &header, &token).await.json()["id_token"].is_string());
+    world.wait_for_newest_format().await;
+    world.put_client("acme", "server", json!({"id_token_on_refresh": false})).await;
+    let refreshed = refresh(&world, &header, &token).await;
+    assert!(
+        refreshed.json().get("id_token").is_none() && world.accepts(&TokenPair::of(&refreshed).access).await
+    );
+
+    world.put_client("acme", "app", json!({"id_token_on_refresh": false})).await;
+    let code = world.auth_code(&world.browser("acme", ANN).await, &ASK).await;
+    assert!(world.redeem(&code, &[]).await.json()["id_token"].is_string(), "a login still has one");
+    world.end().await;
+}

@@ -25,6 +25,7 @@ const UNSET_IN_FAMILY: &[&str] = &[
     "api_key_name",
     "api_key_scopes",
     "api_key_used_at",
+    "audited_ip",
     "hook_values",
     "origin",
     "revoke_reason",

@@ -2,6 +2,7 @@
 
 use super::TenantSettings;
 use super::declaration::declare::object;
+use crate::format::LEAN_REFRESH_FORMAT;
 
 object! {
     /// What the tenant's audit log keeps. Only `sys:admin` can change it.
@@ -11,6 +12,9 @@ object! {
         SysAdmin retention_days / "retentionDays": Option<u16> [1..=3650] = None;
         /// Whether a successful refresh of a token is an audit row. Default: true.
         SysAdmin refreshes: bool = true;
+        /// Whether only the first refresh of a session in each hour is an audit row, and each one from another IP address.
+        /// Default: false.
+        SysAdmin hourly_refreshes / "hourlyRefreshes": bool = false, since LEAN_REFRESH_FORMAT;
     }
 }
 
@@ -18,5 +22,10 @@ impl TenantSettings {
     /// Whether successful refreshes get audit rows.
     pub fn audits_refreshes(&self) -> bool {
         self.audit.as_ref().is_none_or(|audit| audit.refreshes)
+    }
+
+    /// Whether refreshes that repeat an audited one of the same hour are left out.
+    pub fn audits_refreshes_hourly(&self) -> bool {
+        self.audit.as_ref().is_some_and(|audit| audit.hourly_refreshes)
     }
 }

@@ -121,7 +121,8 @@ macro_rules! lock_families {
 macro_rules! set_current_token {
     () => {
         "UPDATE token_families f SET generation = r.generation, token_hash = r.hash, token_nonce = r.nonce, \
-            scope = string_to_array(r.scope, ' '), refreshed_at = r.issued_at, token_expires_at = r.expires_at"
+            scope = string_to_array(r.scope, ' '), refreshed_at = r.issued_at, token_expires_at = r.expires_at, \
+            audited_ip = CASE WHEN r.is_audited THEN r.ip ELSE f.audited_ip END"
     };
 }
 

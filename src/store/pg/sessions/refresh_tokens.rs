@@ -60,6 +60,8 @@ pub struct PresentedToken {
     /// The family's current token, unless that is a stored one.
     pub current: Option<CurrentToken>,
     pub family: TokenFamily,
+    /// That of the family's newest audited refresh.
+    pub audited_ip: Option<String>,
 }
 
 impl FromRow<'_, PgRow> for PresentedToken {
@@ -69,6 +71,7 @@ impl FromRow<'_, PgRow> for PresentedToken {
             row: id.map(|_| RefreshToken::read(row)).transpose()?,
             current: DomainRow::read(row)?,
             family: TokenFamily::read(row)?,
+            audited_ip: row.try_get("f_audited_ip")?,
         })
     }
 }
@@ -123,7 +126,8 @@ macro_rules! join_presented {
             family_columns!(),
             ", f.generation AS f_generation, f.token_hash AS f_token_hash, f.token_salt AS f_token_salt, \
                 f.token_nonce AS f_token_nonce, f.scope AS f_scope, f.refreshed_at AS f_refreshed_at, \
-                f.token_expires_at AS f_token_expires_at FROM token_families f WHERE f.tenant = q.tenant \
+                f.token_expires_at AS f_token_expires_at, f.audited_ip AS f_audited_ip \
+                FROM token_families f WHERE f.tenant = q.tenant \
                 AND f.id BETWEEN COALESCE(q.family, t.family_id) AND COALESCE(q.family, t.family_id) AND ",
             is_not_void!(session),
             " ORDER BY f.id LIMIT 1) AS f"

@@ -74,7 +74,7 @@ const TABLES: &[(&str, &str, &str)] = &[
         "token_families",
         "created_at, id, client_id, grant_type, origin, browser_session, resources, organization, amr, auth_time, expires_at, \
          revoked_at, revoke_reason, CASE WHEN amr[1] IS DISTINCT FROM 'urn:hellojohn:impersonation' THEN ip END AS ip, user_agent, \
-         api_key_name, api_key_scopes, api_key_used_at, scope, refreshed_at, provenance, hook_values",
+         api_key_name, api_key_scopes, api_key_used_at, scope, refreshed_at, provenance, hook_values, audited_ip",
         OF_USER,
     ),
     ("impersonations", "created_at, id, impersonator_id, client_id, reason, expires_at, ended_at", OF_USER),

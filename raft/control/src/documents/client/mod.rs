@@ -29,8 +29,8 @@ use super::{
 };
 use crate::format::{
     ACCESS_FORMAT, APPLICATIONS_FORMAT, BRANDING_FORMAT, CLAIMS_FORMAT, FACTOR_API_FORMAT, GRANTS_FORMAT,
-    IMPERSONATION_FORMAT, LATE_RETRY_FORMAT, LISTED_SCOPES_FORMAT, OIDC_FORMAT, ORIGINS_FORMAT,
-    PRODUCTS_FORMAT,
+    IMPERSONATION_FORMAT, LATE_RETRY_FORMAT, LEAN_REFRESH_FORMAT, LISTED_SCOPES_FORMAT, OIDC_FORMAT,
+    ORIGINS_FORMAT, PRODUCTS_FORMAT,
 };
 use crate::validate::{DocumentError, DocumentErrors, is_on_loopback_origin};
 use crate::{ClientId, ScopeName, Timestamp, limits, redirect_uri_matches};
@@ -356,6 +356,8 @@ document! {
             /// Whether holders of `sys:tenant-impersonator` may open the application as a user. They start at its
             /// `initiate_login_uri`. Default: false.
             RecentLogin impersonation: bool = false, since IMPERSONATION_FORMAT;
+            /// Whether a refresh returns a new ID token. Signing it is most of the work of a refresh. Default: true.
+            Harmless id_token_on_refresh / "idTokenOnRefresh": bool = true, since LEAN_REFRESH_FORMAT;
         }
         stored_last {
             /// Counter of changes, from 1, never reused for the name; the ETag.
