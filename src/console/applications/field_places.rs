@@ -114,6 +114,7 @@ const PLACES: &[FieldPlace] = &[
         &[
             ("client_uri", &[Visited]),
             ("initiate_login_uri", &[Visited]),
+            ("impersonation", &[OAuthWithUsers]),
             ("logo_uri", &[Visited]),
             ("policy_uri", &[OAuthWithUsers]),
             ("tos_uri", &[OAuthWithUsers]),
@@ -251,6 +252,7 @@ const PLACES: &[FieldPlace] = &[
             ("require_dpop", &[OAuth]),
             ("rotate_refresh_tokens", &[OAuthWithUsers]),
             ("accept_previous_refresh_token", &[OAuthWithUsers]),
+            ("id_token_on_refresh", &[OAuthWithUsers]),
         ],
     ),
     (

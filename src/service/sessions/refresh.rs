@@ -5,6 +5,7 @@
 //! see the result. Every invalid token gets the same answer; the log has the reason. Rare branches box their futures, to keep
 //! that of the common one small.
 
+use std::net::IpAddr;
 use std::time::Duration;
 
 use hellojohn_control::documents::{Client, ClientOrganizations, ClientType};
@@ -14,7 +15,7 @@ use hellojohn_crypto::sealed_successor::open_successor;
 use hellojohn_crypto::secret::SecretString;
 use hellojohn_domain::accounts::user::User;
 use hellojohn_domain::oauth::consent::OFFLINE_SCOPE;
-use hellojohn_domain::organizations::OrganizationRef;
+use hellojohn_domain::organizations::{OrganizationId, OrganizationRef};
 use hellojohn_domain::roles::held_roles::HeldRoles;
 use hellojohn_domain::sessions::refresh_token::{
     CurrentToken, FamilyGrant, RefreshToken, RevocationReason, TokenFamily,
@@ -25,7 +26,9 @@ use uuid::Uuid;
 
 use crate::access::{AccessPoint, AccessRequest, AllowedGrant, FactSource, Grant, GrantWidening};
 use crate::audit::{AccountAction, AccountEvent, AuditEvent as _, AuditOutcome, Requester};
+use crate::hooks::{ClaimsRequest, ClaimsTrigger, HookValues};
 use crate::sessions::Sessions;
+use crate::sessions::hook_values::uses_hook;
 use crate::sessions::new_token::NewTokenTerms;
 use crate::sessions::presented_token::{
     KnownToken, TokenKeeping, TokenStanding, locator_of, takes_late_retries,
@@ -78,6 +81,8 @@ struct PresentedRefresh<'a> {
     user: &'a User,
     /// If they were read with the token.
     roles: Option<&'a HeldRoles>,
+    /// That of the session's newest audited refresh.
+    audited_ip: Option<IpAddr>,
     now: Timestamp,
 }
 
@@ -93,6 +98,15 @@ impl<'a> PresentedRefresh<'a> {
             target: Some(family.id.0),
             client_id: Some(family.client_id.as_str()),
         }
+    }
+
+    /// With an hourly audit, a refresh needs no row if the previous one was in the same hour and from the same IP address.
+    /// Retries are rare and can show a theft, so they keep theirs.
+    fn is_audited(&self) -> bool {
+        let (settings, hour) = (&self.entry.tenant.settings, |at: Timestamp| at.secs() / 3600);
+        let is_routine = matches!(&self.presented.standing, TokenStanding::Unused(previous)
+            if hour(previous.issued_at) == hour(self.now) && self.audited_ip == Some(self.requester.ip));
+        settings.audits_refreshes() && !(is_routine && settings.audits_refreshes_hourly())
     }
 }
 
@@ -117,7 +131,11 @@ enum SuccessorSource {
 }
 
 /// How often a token is read. Another request can use it between reading and rotating. Only late retries do so repeatedly.
-const MAX_READS: usize = 3;
+/// It is also read again after a call of the hook for claims.
+const MAX_READS: usize = 4;
+
+/// What the hook for claims has supplied during this request, and for which organization.
+type SuppliedValues = Option<(Option<OrganizationId>, HookValues)>;
 
 impl Sessions {
     /// Exchanges a refresh token.
@@ -139,10 +157,12 @@ impl Sessions {
         let database = self.0.stores.checked_database(&entry.tenant).await?;
         let client = exchange.client_id.as_ref().and_then(|client_id| entry.clients.get(client_id));
         let with_roles = client.is_some_and(|client| self.expects_roles(AccessPoint::Refresh, entry, client));
+        let mut supplied = None;
         for _ in 0..MAX_READS {
             let found = database.find_presented_token(token.tenant(), locator_of(&token), with_roles).await;
-            let TokenWithUser { presented, user, roles } =
+            let TokenWithUser { mut presented, user, roles } =
                 found?.ok_or_else(|| invalid_token("unknown token"))?;
+            let audited_ip = presented.audited_ip.take().and_then(|ip| ip.parse().ok());
             let presented = self.0.stores.recognise_refresh_token(&token, presented);
             let presented = presented.ok_or_else(|| invalid_token("unknown token"))?;
             let now = self.0.clock.now();
@@ -156,20 +176,22 @@ impl Sessions {
                 presented: &presented,
                 user: &user,
                 roles: roles.as_ref(),
+                audited_ip,
                 now,
             };
-            if let Some(tokens) = self.exchange_presented(&database, &case).await? {
+            if let Some(tokens) = self.exchange_presented(&database, &case, &mut supplied).await? {
                 return Ok(tokens);
             }
         }
         Err(Error::busy(Duration::from_secs(1)).context("other requests kept replacing the successor"))
     }
 
-    /// Exchanges the token as it was read; `None` if it was used or revoked meanwhile.
+    /// Exchanges the token as it was read; `None` if it was used or revoked meanwhile, or may have been while the hook was called.
     async fn exchange_presented(
         &self,
         database: &Database,
         case: &PresentedRefresh<'_>,
+        supplied: &mut SuppliedValues,
     ) -> Result<Option<TokenSet>> {
         let PresentedRefresh { exchange, view, entry, presented, now, .. } = *case;
         let event = case.audit_event();
@@ -193,18 +215,55 @@ impl Sessions {
             exchange.organization.as_ref().filter(|_| client.organizations != ClientOrganizations::Off);
         let grant = Grant::of_family(family, &scope);
         let grant = self.check_refresh_access(case, client, grant, requested_organization).await?;
+        check_switch(requested_organization, &grant)?;
+        let mut hook_values = None;
+        if uses_hook(entry, client, &grant) {
+            let is_repeat = matches!(source, SuccessorSource::Repeat(_));
+            hook_values = Box::pin(self.find_hook_values(case, client, &grant, is_repeat, supplied)).await?;
+            if hook_values.is_none() {
+                return Ok(None);
+            }
+        }
         if let Some(key) = &key {
             key.use_up(&self.0.stores, &entry.tenant).await?;
         }
-        check_switch(requested_organization, &grant)?;
         let switch = grant.organization().filter(|new| family.organization != Some(*new));
 
         // If the client gets a lost scope back later, this session does not.
         let terms = NewTokenTerms { view, entry, client, family, scope: grant.scope(), now };
         let (successor, change) = self.choose_successor(&terms, case.token, source)?;
-        let tokens = self.sign_tokens(case, client, family, grant, &successor).await?;
-        let session = RefreshedSession { entry, family, switch, event };
+        let tokens = self.sign_tokens(case, client, family, (grant, hook_values.clone()), &successor).await?;
+        let session =
+            RefreshedSession { entry, family, switch, hook_values, event, is_audited: case.is_audited() };
         Ok(self.store_refresh(database, &session, change).await?.then(|| tokens.counted()))
+    }
+
+    /// The values for the new tokens. `None` after a call of the hook: they are then in `supplied`, and the token must be read again.
+    async fn find_hook_values(
+        &self,
+        case: &PresentedRefresh<'_>,
+        client: &Client,
+        grant: &AllowedGrant,
+        is_repeat: bool,
+        supplied: &mut SuppliedValues,
+    ) -> Result<Option<HookValues>> {
+        let PresentedRefresh { requester, entry, presented, user, .. } = *case;
+        let (tenant, organization) = (&entry.tenant, grant.organization());
+        if let Some((_, values)) = supplied.as_ref().filter(|(asked_for, _)| *asked_for == organization) {
+            return Ok(Some(values.clone()));
+        }
+        // The overlap could end during a call, and the retry would then count as a reuse.
+        if is_repeat {
+            let mut work = self.0.stores.read(tenant).await?;
+            let stored = work.refresh_tokens().find_hook_values(presented.family.id, organization).await?;
+            if stored.is_some() {
+                return Ok(stored);
+            }
+        }
+        let request =
+            ClaimsRequest { requester, trigger: ClaimsTrigger::Refresh, tenant, client, user, grant };
+        *supplied = Some((organization, self.fetch_hook_values(entry, request).await?));
+        Ok(None)
     }
 
     /// Asks the access policy what is left of the session's grant, in the requested organization if there is one.
@@ -270,7 +329,7 @@ impl Sessions {
         case: &PresentedRefresh<'_>,
         client: &Client,
         family: &TokenFamily,
-        mut grant: AllowedGrant,
+        (mut grant, hook_values): (AllowedGrant, Option<HookValues>),
         successor: &OpaqueToken,
     ) -> Result<TokenSet> {
         let PresentedRefresh { exchange, view, entry, user, roles, now, .. } = *case;
@@ -279,12 +338,13 @@ impl Sessions {
         let resources = redemption.map_or_default(|redemption| redemption.resources.as_slice());
         let allowed = &grant.for_token(entry, client, resources)?;
         let rights = RightsClaims::of(entry, client, allowed.scope());
-        let role_claims = match self.known_role_claims(entry, roles, &family.amr, &rights) {
+        let mut role_claims = match self.known_role_claims(entry, roles, &family.amr, &rights) {
             Some(claims) => claims,
             None => {
                 self.read_role_claims_alone(entry, (user.id, &family.amr, family.provenance), &rights).await?
             }
         };
+        role_claims.hook_values = hook_values.unwrap_or_default();
         let with_username = match user.username {
             Some(_) => None,
             None => Some(self.with_username_alone(entry, user).await?),
@@ -300,7 +360,7 @@ impl Sessions {
             role_claims: &role_claims,
             nonce: None,
         };
-        self.0.tokens.issue(&grant, Some(SecretString::from(successor.expose())), now)
+        self.0.tokens.issue_at_refresh(&grant, SecretString::from(successor.expose()), now)
     }
 
     async fn with_username_alone(&self, entry: &TenantEntry, user: &User) -> Result<User> {

@@ -17,6 +17,7 @@ pub mod authenticator;
 pub mod break_glass;
 pub mod dpop;
 pub(super) mod exchanged;
+mod hook_claims;
 mod id_token;
 mod keycloak_claims;
 mod logout_token;
@@ -161,6 +162,8 @@ pub struct RoleClaims {
     pub organization: Option<OrganizationClaims>,
     /// The organizations that the login opens, if a scope asks for them.
     pub(crate) listed_organizations: Vec<ListedOrganization>,
+    /// What the hook for claims has supplied.
+    pub(crate) hook_values: Map<String, Value>,
 }
 
 impl RoleClaims {
@@ -294,6 +297,26 @@ impl TokenIssuer {
         refresh: Option<SecretString>,
         now: Timestamp,
     ) -> Result<TokenSet> {
+        self.sign_set(grant, refresh, true, now)
+    }
+
+    /// The same for a refresh, whose response may lack the ID token (OpenID Connect Core §12.2).
+    pub(crate) fn issue_at_refresh(
+        &self,
+        grant: &AuthorizedGrant<'_>,
+        refresh: SecretString,
+        now: Timestamp,
+    ) -> Result<TokenSet> {
+        self.sign_set(grant, Some(refresh), grant.client.id_token_on_refresh, now)
+    }
+
+    fn sign_set(
+        &self,
+        grant: &AuthorizedGrant<'_>,
+        refresh: Option<SecretString>,
+        with_id_token: bool,
+        now: Timestamp,
+    ) -> Result<TokenSet> {
         let lifetime = self.access_lifetime(grant, now);
         let mut claims = self.claims(grant, now, now.plus(lifetime));
         let (refresh, refresh_expires_in) = match refresh {
@@ -310,6 +333,9 @@ impl TokenIssuer {
             let signed = self
                 .sign_access_token(grant.view, grant.entry, grant.client, &mut claims, lifetime, now)
                 .and_then(|access| {
+                    if !with_id_token {
+                        return Ok((None, access));
+                    }
                     let mut rights = grant.rights.of_user(&claims.rights, grant.user);
                     rights.extend(list.clone());
                     Ok((self.id_token(grant, rights, &access, now)?, access))
@@ -448,6 +474,9 @@ impl TokenIssuer {
             .allowed
             .organization()
             .map(|_| grant.role_claims.clone().with_organization_of(grant.allowed));
+        let mut rights =
+            grant.rights.of_access_token(grant.user, of_member.as_ref().unwrap_or(grant.role_claims));
+        rights.extend(grant.allowed.impersonator().map(|by| (ACT_CLAIM.to_owned(), json!(by))));
         AccessClaims {
             iss: grant.view.issuer_of(grant.entry),
             sub: subjects::subject_for(grant.entry, grant.client, grant.user),
@@ -467,7 +496,7 @@ impl TokenIssuer {
             auth_time: (!grant.allowed.is_api_key()).then(|| grant.family.auth_time.secs()),
             cnf: grant.family.dpop_jkt.clone().map(|jkt| KeyConfirmation { jkt }),
             custom: self.admin_claims(grant),
-            rights: grant.rights.of_access_token(grant.user, of_member.as_ref().unwrap_or(grant.role_claims)),
+            rights,
         }
     }
 

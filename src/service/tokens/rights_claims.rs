@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use hellojohn_control::documents::{ClaimSource, Client, ClientOrganizations, OrganizationField, UserField};
 use hellojohn_control::{ScopeName, TenantEntry};
+use hellojohn_crypto::jwt::ACT_CLAIM;
 use hellojohn_domain::accounts::user::User;
 use hellojohn_domain::roles::held_roles::service_roles;
 use serde_json::{Map, Value};
@@ -113,6 +114,14 @@ impl<'a> RightsClaims<'a> {
         self.claims.values().any(|claim| depends_on_roles(claim.source))
     }
 
+    /// The names of the claims that the hook fills, with the names of their values.
+    pub(crate) fn of_hook(&self) -> impl Iterator<Item = (&'a str, &'a str)> {
+        self.claims.iter().filter_map(|(claim, SourcedClaim { source, .. })| match source {
+            ClaimSource::Hook(name) => Some((*claim, name.as_str())),
+            _ => None,
+        })
+    }
+
     /// The name and the source of each claim that the access token has, or else of those that userinfo has.
     pub(super) fn into_sources(self, is_for_api: bool) -> Vec<(&'a str, &'a ClaimSource)> {
         let claims = self.claims.into_iter().filter(|(_, claim)| is_for_api || !claim.only_for_apis);
@@ -163,7 +172,10 @@ impl<'a> RightsClaims<'a> {
             _ => in_access_token.get(name).cloned(),
         };
         let claims = self.claims.iter().filter(|(_, claim)| !claim.only_for_apis);
-        claims.filter_map(|(name, claim)| Some(((*name).to_owned(), value(name, claim.source)?))).collect()
+        let values =
+            claims.filter_map(|(name, claim)| Some(((*name).to_owned(), value(name, claim.source)?)));
+        // No setting removes the impersonator.
+        values.chain(in_access_token.get(ACT_CLAIM).map(|act| (ACT_CLAIM.to_owned(), act.clone()))).collect()
     }
 }
 

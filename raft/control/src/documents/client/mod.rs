@@ -17,7 +17,7 @@ use uuid::Uuid;
 
 use self::proxy::ClientProxy;
 use self::workloads::Workload;
-use super::claim_source::check_claims;
+use super::claim_source::{check_claims, refuse_hook_sources};
 use super::declaration::declare::document;
 use super::declaration::value::{TextRule, choices};
 use super::organizations::ClientOrganizations;
@@ -29,7 +29,8 @@ use super::{
 };
 use crate::format::{
     ACCESS_FORMAT, APPLICATIONS_FORMAT, BRANDING_FORMAT, CLAIMS_FORMAT, FACTOR_API_FORMAT, GRANTS_FORMAT,
-    LATE_RETRY_FORMAT, LISTED_SCOPES_FORMAT, OIDC_FORMAT, ORIGINS_FORMAT, PRODUCTS_FORMAT,
+    IMPERSONATION_FORMAT, LATE_RETRY_FORMAT, LEAN_REFRESH_FORMAT, LISTED_SCOPES_FORMAT, OIDC_FORMAT,
+    ORIGINS_FORMAT, PRODUCTS_FORMAT,
 };
 use crate::validate::{DocumentError, DocumentErrors, is_on_loopback_origin};
 use crate::{ClientId, ScopeName, Timestamp, limits, redirect_uri_matches};
@@ -352,6 +353,11 @@ document! {
             /// JSON API. Its logins there get the scope `account` without a consent page, if `scopes` has it. It needs
             /// `first_party`. Default: false.
             RecentLogin factor_api / "factorApi": bool = false, since FACTOR_API_FORMAT;
+            /// Whether holders of `sys:tenant-impersonator` may open the application as a user. They start at its
+            /// `initiate_login_uri`. Default: false.
+            RecentLogin impersonation: bool = false, since IMPERSONATION_FORMAT;
+            /// Whether a refresh returns a new ID token. Signing it is most of the work of a refresh. Default: true.
+            Harmless id_token_on_refresh / "idTokenOnRefresh": bool = true, since LEAN_REFRESH_FORMAT;
         }
         stored_last {
             /// Counter of changes, from 1, never reused for the name; the ETag.
@@ -496,6 +502,7 @@ impl Client {
         self.check_members("", errors);
         self.check_agent(errors);
         self.check_token_contents(errors);
+        self.check_impersonation(errors);
         if self.factor_api && !self.first_party {
             let message = "is only for your own applications; set first_party, or switch this off";
             errors.add("factor_api", "invalid_value", message);
@@ -548,9 +555,24 @@ impl Client {
         }
     }
 
+    fn check_impersonation(&self, errors: &mut DocumentErrors) {
+        if self.impersonation && (self.proxy.is_some() || self.saml.is_some() || self.is_agent()) {
+            let message = "is only for OpenID Connect applications; sites, SAML applications and agents do not get the claim act";
+            errors.add("impersonation", "invalid_value", message);
+        }
+        if self.admin_role == Some(TenantRole::Impersonator) {
+            errors.add(
+                "admin_role",
+                "invalid_value",
+                "an impersonation needs a user's own login; give this role to users",
+            );
+        }
+    }
+
     fn check_token_contents(&self, errors: &mut DocumentErrors) {
         check_claims(&self.claims, "claims", errors);
         check_claims(&self.service_claims, "service_claims", errors);
+        refuse_hook_sources(&self.service_claims, "service_claims", errors);
         for (index, scope) in self.default_scopes.iter().enumerate() {
             if !self.scopes.contains(scope) {
                 errors.add(
