@@ -39,6 +39,8 @@ async fn copy_before_logout(
     directory: &Path,
 ) -> tempfile::TempDir {
     let copy = memory_directory();
+    until("a heartbeat", || async { production.count("SELECT count(*) FROM node_heartbeats").await > 0 })
+        .await;
     let newest = production.count("SELECT max(number) FROM node_heartbeats").await.unsigned_abs();
     server.stop();
     copy_dir(directory, copy.path());
