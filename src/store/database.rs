@@ -26,10 +26,11 @@ use super::failover::{DatabaseWatch, FailoverSettings, RequestScope};
 use super::identity::{other_database, read_identity};
 use super::ownership::{ExpectedHeartbeat, OwnerCheck};
 use super::pg::batched_query::QueryBatches;
+use super::pg::events::pending::EventSwitch;
 use super::pool_shares::{PlaceInShare, PoolShares};
 use super::standbys::ServerPools;
 use super::statement_guard::{StatementGuard, pool_replaced};
-use super::tenant_generation::KnownGenerations;
+use super::tenant_generation::{KnownGenerations, TenantGeneration};
 use super::unit_of_work::UnitOfWork;
 
 /// Limit for one statement: the server's own limit plus time for the answer. Only a hanging server or a broken
@@ -135,8 +136,22 @@ impl Database {
     /// Waits for the tenant's share and then for a connection, each for at most the acquire time-out. For about a second
     /// after a failure it refuses at once.
     pub async fn begin(&self, tenant: &Slug) -> Result<UnitOfWork, StoreError> {
+        self.begin_with_events(tenant, None, None).await
+    }
+
+    /// As [`Database::begin_in`] with a generation, and as [`Database::begin`] without. With `events` it writes the
+    /// tenant's events.
+    pub async fn begin_with_events(
+        &self,
+        tenant: &Slug,
+        generation: Option<&TenantGeneration>,
+        events: Option<EventSwitch>,
+    ) -> Result<UnitOfWork, StoreError> {
+        if let Some(generation) = generation {
+            self.check_generation(tenant, generation).await?;
+        }
         let lease = self.lease(Some(tenant.as_str()), "begin").await?;
-        UnitOfWork::begin(lease, tenant.clone(), None).await
+        UnitOfWork::begin(lease, tenant.clone(), generation.copied(), events).await
     }
 
     /// Whether both are handles of one pool. Every tenant with its own database has its own pool.

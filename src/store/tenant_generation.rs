@@ -134,9 +134,7 @@ impl Database {
         tenant: &Slug,
         generation: &TenantGeneration,
     ) -> Result<UnitOfWork, StoreError> {
-        self.check_generation(tenant, generation).await?;
-        let lease = self.lease(Some(tenant.as_str()), "begin").await?;
-        UnitOfWork::begin(lease, tenant.clone(), Some(*generation)).await
+        self.begin_with_events(tenant, Some(generation), None).await
     }
 
     /// As [`Database::begin_in`], without a transaction. It refuses writes.

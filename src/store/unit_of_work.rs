@@ -13,7 +13,7 @@ use futures::future::BoxFuture;
 use hellojohn_control::Slug;
 use hellojohn_domain::audit::AuditChanges;
 use hellojohn_domain::delivery::mail::MailKind;
-use sqlx::Executor as _;
+use sqlx::{AssertSqlSafe, Executor as _};
 use tracing::Instrument as _;
 use uuid::Uuid;
 
@@ -35,7 +35,7 @@ use crate::pg::accounts::usernames::Usernames;
 use crate::pg::accounts::users::Users;
 use crate::pg::delivery::sent_codes::SentCodeRows;
 use crate::pg::delivery::sms_outbox::TextMessages;
-use crate::pg::events::pending::{EventNotes, write_events};
+use crate::pg::events::pending::{EventNotes, EventSwitch, write_events};
 use crate::pg::events::webhooks::WebhookRows;
 use crate::pg::factors::passkeys::Passkeys;
 use crate::pg::factors::phone_numbers::PhoneNumbers;
@@ -204,16 +204,24 @@ impl UnitOfWork {
         lease: Lease,
         tenant: Slug,
         generation: Option<TenantGeneration>,
+        events: Option<EventSwitch>,
     ) -> Result<Self, StoreError> {
+        let switch_on = events.map(|events| events.statement(&tenant));
         let mut work = Self::without_transaction(lease, tenant, generation, true);
         let transaction = work.transaction("begin")?;
         transaction.has_effect = true;
-        if !transaction.in_transaction {
-            let (connection, _, mut call) = transaction.call("begin")?;
-            call.guard.may_be_slow = false;
-            call.run(connection.execute("BEGIN")).await?;
-            transaction.in_transaction = true;
-        }
+        transaction.events.are_on = switch_on.is_some();
+        let statement = match (transaction.in_transaction, switch_on) {
+            (true, None) => return Ok(work),
+            (true, Some(switch_on)) => switch_on,
+            (false, None) => "BEGIN".to_owned(),
+            (false, Some(switch_on)) => format!("BEGIN; {switch_on}"),
+        };
+        // Set first, so that a failure after the BEGIN is rolled back.
+        transaction.in_transaction = true;
+        let (connection, _, mut call) = transaction.call("begin")?;
+        call.guard.may_be_slow = false;
+        call.run(connection.execute(AssertSqlSafe(statement))).await?;
         Ok(work)
     }
 

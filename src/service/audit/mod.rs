@@ -93,8 +93,8 @@ impl UserStores {
             work.audit().attach_changes(&mut rows)?;
             let reported: Vec<_> =
                 events.iter().zip(&rows).flat_map(|(event, row)| self.events_of_audit(event, row)).collect();
-            work.audit().insert(&rows).await?;
             work.report_all(reported);
+            work.audit().insert(&rows).await?;
         }
         Ok(())
     }

@@ -32,6 +32,8 @@ use hellojohn_domain::factors::mfa::{TotpCode, TotpFactor};
 use hellojohn_domain::runtime::opaque_arc::OpaqueArc;
 use hellojohn_domain::sessions::refresh_token::TokenHash;
 use hellojohn_store::UnitOfWork;
+use hellojohn_store::pg::factors::totp::StoredFactors;
+use hellojohn_store::pg::login::known_devices::DeviceHashes;
 
 pub use self::offered::OfferedFactors;
 use self::passkey::PasskeyKind;
@@ -201,8 +203,7 @@ kinds!(
 /// Whether the account has a factor that recovery codes stand in for. An administrator's number is one, and so is a
 /// kind that the tenant has switched off: the password alone must not become enough.
 pub(crate) async fn has_own_factor(work: &mut UnitOfWork, user: UserId) -> Result<bool> {
-    let (totp, has_others) = work.totp().find_with_others(user).await?;
-    Ok(totp.is_some() || has_others)
+    Ok(work.totp().find_with_others(user).await?.has_any)
 }
 
 impl FactorAccount<'_> {
@@ -257,15 +258,16 @@ impl SecondFactors {
         })
     }
 
-    /// As [`Self::of_account`], and whether the account has any factor. If not, no kind need be asked.
+    /// As [`Self::of_account`], and whether the account has any factor. If not, no kind need be asked. The same statement
+    /// reads the known devices.
     pub(crate) async fn at_login<'a>(
         &'a self,
         work: &'a mut UnitOfWork,
         tenant: &'a Tenant,
         user: &'a User,
-    ) -> Result<(FactorAccount<'a>, bool)> {
-        let (totp, has_others) = work.totp().find_with_others(user.id).await?;
-        let has_factor = totp.is_some() || has_others;
+    ) -> Result<(FactorAccount<'a>, bool, DeviceHashes)> {
+        let (StoredFactors { totp, has_any }, devices) =
+            work.totp().find_at_login(user.id, self.0.clock.now()).await?;
         let account = FactorAccount {
             parts: &self.0,
             work,
@@ -275,7 +277,7 @@ impl SecondFactors {
             pending: None,
             awaits_mailed_code: false,
         };
-        Ok((account, has_factor))
+        Ok((account, has_any, devices))
     }
 
     /// Verifies a second factor for an action of an account that has one. Counts a wrong one.

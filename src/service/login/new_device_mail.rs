@@ -17,6 +17,7 @@ use hellojohn_control::format::DEVICE_COOKIE_FORMAT;
 use hellojohn_domain::accounts::user::User;
 use hellojohn_domain::delivery::mail::MailKind;
 use hellojohn_store::UnitOfWork;
+use hellojohn_store::pg::login::known_devices::DeviceHashes;
 use sha2::{Digest as _, Sha256};
 
 use super::LoginService;
@@ -35,7 +36,7 @@ impl LoginService {
         &self,
         work: &mut UnitOfWork,
         tenant: &Tenant,
-        user: &User,
+        (user, known): (&User, &DeviceHashes),
         requester: &Requester,
         now: Timestamp,
     ) -> Result<bool> {
@@ -46,11 +47,10 @@ impl LoginService {
         let former = hash_for(user, &[program_of(requester).as_bytes()]);
         let is_upgraded = self.0.plane.view().format() >= DEVICE_COOKIE_FORMAT;
         let device = if is_upgraded { device_hash(user, requester) } else { former };
-        let known = work.known_devices().look_up(user.id, [&device, &former], now).await?;
-        if known.former && !known.this {
+        if known.contains(&former) && !known.contains(&device) {
             work.known_devices().forget(user.id, &former).await?;
         }
-        let is_new = known.any && !known.this && !known.former;
+        let is_new = !known.is_empty() && !known.contains(&device) && !known.contains(&former);
         if is_new && can_mail {
             let due = work.known_devices().next_notice(user.id, now, PAUSE).await;
             let Some(due) = due? else { return Ok(is_new) };
@@ -58,7 +58,7 @@ impl LoginService {
             let Some(mail) = mail else { return Ok(is_new) };
             work.mail_tokens().queue_notice(user.id, &mail, due).await?;
         }
-        work.known_devices().remember(user.id, &device, now, now.plus(KNOWN_FOR)).await?;
+        work.known_devices().remember(user.id, (&device, known), now, now.plus(KNOWN_FOR)).await?;
         Ok(is_new)
     }
 }

@@ -243,7 +243,7 @@ impl LoginService {
         };
 
         // Second factor.
-        let (mut account, has_factor) = self.0.factors.at_login(&mut work, tenant, user).await?;
+        let (mut account, has_factor, devices) = self.0.factors.at_login(&mut work, tenant, user).await?;
         let methods =
             if first.is_two_factors() || !has_factor { Vec::new() } else { account.methods().await? };
         // A browser gets its session, in which the user can set one up. No application accepts it before.
@@ -351,7 +351,8 @@ impl LoginService {
         // Session.
         work.users().record_login_of_locked(user, first, now)?;
         work.sources().note_login(tenant, user.id, first, now).await?;
-        let is_new_device = self.remember_device(&mut work, tenant, user, event.requester, now).await?;
+        let is_new_device =
+            self.remember_device(&mut work, tenant, (user, &devices), event.requester, now).await?;
         let used_factor = matches!(first, FirstFactor::Passkey)
             || verified_factor.is_some_and(|factor| {
                 factor.amr.contains(&AMR_MFA) && factor.action != Some(AccountAction::UseTrustedDevice)

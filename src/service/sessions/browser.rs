@@ -473,7 +473,7 @@ impl Sessions {
             chosen_organizations: BTreeMap::new(),
         };
         let (user_agent, ip) = (requester.user_agent.as_deref(), Some(requester.ip));
-        work.browser_sessions().insert(&TokenHash(token.hash()), &session, user_agent, ip).await?;
+        work.browser_sessions().insert(&TokenHash(token.hash()), &session, user_agent, ip)?;
         let way = FirstFactor::from_amr(&session.amr).map_or_default(|first| first.name().to_owned());
         let longest = self
             .session_ttl(&browser.entry.tenant)

@@ -133,7 +133,7 @@ impl Sessions {
         };
         // No browser has this cookie. The link of the impersonation replaces it.
         let unused = TokenHash(self.new_cookie(&entry.tenant).hash());
-        work.browser_sessions().insert(&unused, &session, None, None).await?;
+        work.browser_sessions().insert(&unused, &session, None, None)?;
         if let Some(organization) = grant.organization() {
             work.browser_sessions().choose_organization(record.id, client.id, organization).await?;
         }

@@ -13,7 +13,6 @@ use hellojohn_control::{Slug, TenantEntry, View};
 use hellojohn_store::pg::upkeep::bulk_changes::{FULL_PORTION, StoredBulkChange};
 use hellojohn_store::pg::upkeep::bulk_tasks::BulkTask;
 use hellojohn_store::{Database, UnitOfWork};
-use hellojohn_tasks::TaskContext;
 use tokio::time::Instant;
 use uuid::Uuid;
 
@@ -24,6 +23,7 @@ use crate::base::{ServiceBase, deref_to_base};
 use crate::events::has_events;
 use crate::request::bulk_work::BulkWork;
 use crate::request::waiting_reads::WaitingReads;
+use crate::user_store::event_switch;
 use crate::{Code, Error, Result};
 
 /// How long a request works on many small changes. It must answer within half a minute.
@@ -131,11 +131,9 @@ impl BulkWorker {
             let entry = self.stores.tenant(&place.slug)?;
             return Box::pin(self.stores.begin(&entry.tenant)).await;
         }
-        let mut work = place.database.begin(&place.slug).await?.with_duties(self.stores.duties.clone());
-        if has_events(&self.stores.view(), &place.slug) {
-            Box::pin(work.switch_events_on(TaskContext::correlation_id().as_deref())).await?;
-        }
-        Ok(work)
+        let events = has_events(&self.stores.view(), &place.slug).then(event_switch);
+        let work = place.database.begin_with_events(&place.slug, None, events).await?;
+        Ok(work.with_duties(self.stores.duties.clone()))
     }
 
     pub(super) async fn start_changes(&self, place: &BulkPlace, orders: &[BulkOrder]) -> Result<()> {

@@ -24,6 +24,7 @@ use hellojohn_crypto::subject_key::SubjectHasher;
 use hellojohn_domain::accounts::email::Email;
 use hellojohn_domain::roles::held_roles::HeldRoles;
 use hellojohn_domain::runtime::opaque_arc::OpaqueArc;
+use hellojohn_store::pg::events::pending::EventSwitch;
 use hellojohn_store::pg::tokens::status::{ClaimedSession, TokenStatus};
 use hellojohn_store::{
     self as store, CommitDuties, Database, Dsn, Outage, Pools, RequestScope, TenantGeneration, UnitOfWork,
@@ -51,6 +52,11 @@ pub struct UserStores {
     webhook_signals: Arc<WebhookSignals>,
     /// Limits the long queries that run in the background.
     pub(crate) background_permits: Arc<Semaphore>,
+}
+
+/// The events of a transaction name the request that caused them.
+pub(crate) fn event_switch() -> EventSwitch {
+    EventSwitch { correlation_id: TaskContext::correlation_id() }
 }
 
 impl UserStores {
@@ -164,14 +170,12 @@ impl UserStores {
     /// As [`Self::database`], and `storage_unavailable` when the database does not answer or has users of another
     /// generation of the tenant.
     pub async fn begin(&self, tenant: &Tenant) -> Result<UnitOfWork> {
-        let work =
-            self.checked_database(tenant).await?.begin_in(&tenant.slug, &self.generation(tenant)).await?;
+        let (database, events) =
+            (self.checked_database(tenant).await?, tenant.settings.has_events().then(event_switch));
+        let work = database.begin_with_events(&tenant.slug, Some(&self.generation(tenant)), events).await?;
         let mut work = work.with_duties(self.duties.clone());
         work.roles().follow_renames(tenant)?;
         work.roles().read_at(self.now())?;
-        if tenant.settings.has_events() {
-            Box::pin(work.switch_events_on(TaskContext::correlation_id().as_deref())).await?;
-        }
         Ok(work)
     }
 

@@ -1,4 +1,4 @@
-//! Writes that wait for the audit rows or the commit, and are then sent as one statement.
+//! Writes that wait for the audit rows or the commit, and are then sent as one statement with the events so far.
 //!
 //! No statement before that one sees them, and they do not see each other. So two of them must not change the same
 //! row, and the caller must hold the locks that they rely on. Each must change a row, or the unit of work fails.
@@ -9,8 +9,10 @@ use std::mem;
 use hellojohn_control::Slug;
 use sqlx::postgres::PgArguments;
 use sqlx::query::Query;
+use sqlx::types::Json;
 use sqlx::{Arguments as _, AssertSqlSafe, Execute as _, Postgres, query_with};
 
+use super::events::pending::write_given;
 use crate::error::StoreError;
 use crate::unit_of_work::UnitOfWork;
 
@@ -32,8 +34,9 @@ impl fmt::Debug for DeferredWrites {
     }
 }
 
-/// One statement that runs all of them, and returns no row if one of them changes none.
-fn joined(statements: &[(&str, usize)]) -> Result<String, fmt::Error> {
+/// One statement that runs all of them, and returns no row if one of them changes none. `events` is the number of the
+/// parameter that has the events.
+fn joined(statements: &[(&str, usize)], events: Option<usize>) -> Result<String, fmt::Error> {
     let mut sql = String::with_capacity(2048);
     for (index, (statement, before)) in statements.iter().enumerate() {
         let mut pieces = statement.split('$');
@@ -45,7 +48,15 @@ fn joined(statements: &[(&str, usize)]) -> Result<String, fmt::Error> {
         }
         sql.push_str(" RETURNING 1)");
     }
-    sql.push_str(" SELECT 1 FROM w0");
+    if let Some(number) = events {
+        write!(
+            sql,
+            ", given AS (SELECT * FROM jsonb_populate_recordset(NULL::pending_events, ${number})), "
+        )?;
+        sql.push_str(concat!(write_given!(), " SELECT (SELECT count(*) FROM written) FROM w0"));
+    } else {
+        sql.push_str(" SELECT 1 FROM w0");
+    }
     for index in 1..statements.len() {
         write!(sql, ", w{index}")?;
     }
@@ -72,11 +83,16 @@ impl UnitOfWork {
 
     /// Sends the deferred writes.
     pub(crate) async fn write_deferred(&mut self, operation: &'static str) -> Result<(), StoreError> {
-        let Some(writes) = self.transaction(operation)?.deferred.take() else { return Ok(()) };
+        let transaction = self.transaction(operation)?;
+        let Some(writes) = transaction.deferred.take() else { return Ok(()) };
         let DeferredWrites { statements, values } = *writes;
-        let sql =
-            joined(&statements).map_err(|_| StoreError::internal(operation, "a `$` without a number"))?;
-        let query: BoundQuery<'_> = query_with(AssertSqlSafe(sql), values);
+        let events = mem::take(&mut transaction.events.unwritten);
+        let sql = joined(&statements, (!events.is_empty()).then_some(values.len() + 1))
+            .map_err(|_| StoreError::internal(operation, "a `$` without a number"))?;
+        let mut query: BoundQuery<'_> = query_with(AssertSqlSafe(sql), values);
+        if !events.is_empty() {
+            query = query.bind(Json(events));
+        }
         let (connection, _, call) = self.call(operation)?;
         call.run(query.fetch_one(connection)).await.map(drop)
     }
@@ -89,7 +105,7 @@ mod tests {
     #[test]
     fn parameters_follow_those_of_earlier_statements() {
         assert_eq!(
-            joined(&[("A $1, $2", 0), ("B $10::text, $1, $1", 2)]).unwrap(),
+            joined(&[("A $1, $2", 0), ("B $10::text, $1, $1", 2)], None).unwrap(),
             "WITH w0 AS (A $1, $2 RETURNING 1), w1 AS (B $12::text, $3, $3 RETURNING 1) SELECT 1 FROM w0, w1"
         );
     }

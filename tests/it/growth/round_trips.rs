@@ -13,16 +13,15 @@ const GATEWAY_PASSWORD: &str = "a-password-of-resource-servers";
 
 const PINNED: &str = "\
 login page:
-login form: form_answers.claim users.find_by_email begin events.switch_on users.find_for_update totp.find_with_others \
-    known_devices.look_up known_devices.remember browser_sessions.insert audit.insert events.write commit form_answers.keep
+login form: form_answers.claim users.find_by_email begin users.find_for_update totp.find_with_others audit.insert commit \
+    form_answers.keep
 first code: browser_sessions.find_with_user authorization_codes.insert_if_consented
 code exchange: authorization_codes.look authorization_codes.redeem
 single sign-on: browser_sessions.find_with_user authorization_codes.insert_if_consented
 userinfo: standing
 introspection: standing
 refresh: exchange.look exchange.rotate
-login at the API: users.find_by_email begin events.switch_on users.find_for_update totp.find_with_others \
-    known_devices.look_up known_devices.remember audit.insert events.write commit
+login at the API: users.find_by_email begin users.find_for_update totp.find_with_others audit.insert commit
 ";
 
 /// Adds a line with the operations of `work`.

@@ -3,6 +3,9 @@
 //! Triggers write those of accounts, roles, factors, invitations and ended sessions. Events of logins are written from here,
 //! because a trigger would slow the logins of tenants without events.
 
+use std::sync::Arc;
+
+use data_encoding::HEXLOWER;
 use hellojohn_control::Slug;
 use hellojohn_domain::events::{NewEvent, TenantEvent};
 use sqlx::postgres::{PgArguments, PgRow};
@@ -13,18 +16,32 @@ use sqlx::{Postgres, Row as _, query, query_scalar};
 use crate::database::Database;
 use crate::error::StoreError;
 use crate::pg::rows::DomainRow as _;
-use crate::pg::statement::statement;
 use crate::unit_of_work::UnitOfWork;
 
 /// What a unit of work remembers about events.
 #[derive(Debug, Default)]
 pub(crate) struct EventNotes {
-    are_on: bool,
+    pub(crate) are_on: bool,
     pub(crate) unwritten: Vec<NewEvent>,
 }
 
-const SWITCH_ON: &str =
-    "SELECT set_config('hellojohn.events', $1, true), set_config('hellojohn.correlation_id', $2, true)";
+/// Makes a transaction write its tenant's events.
+#[derive(Debug)]
+pub struct EventSwitch {
+    pub correlation_id: Option<Arc<str>>,
+}
+
+impl EventSwitch {
+    /// It shares a message with `BEGIN`, so it can have no parameters. In hexadecimal, no value can leave its quotes.
+    pub(crate) fn statement(&self, tenant: &Slug) -> String {
+        let set = |name: &str, value: &str| {
+            let digits = HEXLOWER.encode(value.as_bytes());
+            format!("set_config('hellojohn.{name}', convert_from(decode('{digits}', 'hex'), 'UTF8'), true)")
+        };
+        let correlation_id = self.correlation_id.as_deref().unwrap_or_default();
+        format!("SELECT {}, {}", set("events", tenant.as_str()), set("correlation_id", correlation_id))
+    }
+}
 
 /// Two parts of a `WITH` that store the events in its part `given`. Those are written only if `written` is read to its end.
 /// Copies of audit rows come along, and have a table of their own.
@@ -62,13 +79,6 @@ pub(crate) fn write_events(events: &[NewEvent]) -> Query<'_, Postgres, PgArgumen
 }
 
 impl UnitOfWork {
-    /// Makes this transaction write the tenant's events.
-    pub async fn switch_events_on(&mut self, correlation_id: Option<&str>) -> Result<(), StoreError> {
-        self.transaction("events.switch_on")?.events.are_on = true;
-        statement!(self, "events.switch_on", query(SWITCH_ON), [correlation_id.unwrap_or_default()], execute)
-            .map(drop)
-    }
-
     /// Adds an event to the commit, if the tenant's events are on.
     pub fn report(&mut self, event: impl FnOnce(&Slug) -> NewEvent) {
         if let Ok(transaction) = self.transaction("events.report")

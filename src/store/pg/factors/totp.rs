@@ -17,6 +17,7 @@ use super::tables::other_factors;
 use super::unproven::no_unproven_factor;
 use crate::error::{Outage, StoreError};
 use crate::pg::databases::master_keys::is_sealed_with_another_key;
+use crate::pg::login::known_devices::DeviceHashes;
 use crate::pg::rows::{DomainRow, moment, read_row, stored_provenance, to_db};
 use crate::unit_of_work::UnitOfWork;
 
@@ -28,14 +29,25 @@ const FIND: &str = "SELECT id, secret, last_step, created_at, \
     (SELECT count(*) FROM recovery_codes r WHERE r.tenant = $1 AND r.user_id = $2) AS recovery_codes \
     FROM totp_factors WHERE tenant = $1 AND user_id = $2";
 
-/// What a login knows of an account's second factors. Public so that a test can look for every kind in it.
-pub const FIND_WITH_OTHERS: &str = concat!(
-    "SELECT f.*, f.id IS NOT NULL AS has_totp, EXISTS (",
-    other_factors!("1", "WHERE tenant = $1 AND user_id = $2"),
-    ") AS has_others \
-    FROM (SELECT) AS one LEFT JOIN (SELECT id, secret, last_step, created_at, \
-        (SELECT count(*) FROM recovery_codes r WHERE r.tenant = $1 AND r.user_id = $2) AS recovery_codes \
-        FROM totp_factors WHERE tenant = $1 AND user_id = $2) AS f ON true"
+macro_rules! find_with_others {
+    ($more:literal) => {
+        concat!(
+            "SELECT f.*, f.id IS NOT NULL AS has_totp, EXISTS (",
+            other_factors!("1", "WHERE tenant = $1 AND user_id = $2"),
+            ") AS has_others",
+            $more,
+            " FROM (SELECT) AS one LEFT JOIN (SELECT id, secret, last_step, created_at, \
+                (SELECT count(*) FROM recovery_codes r WHERE r.tenant = $1 AND r.user_id = $2) AS recovery_codes \
+                FROM totp_factors WHERE tenant = $1 AND user_id = $2) AS f ON true"
+        )
+    };
+}
+
+/// An account's second factors. Public so that a test can look for every kind in it.
+pub const FIND_WITH_OTHERS: &str = find_with_others!("");
+
+const FIND_AT_LOGIN: &str = find_with_others!(
+    ", ARRAY(SELECT device FROM known_devices WHERE tenant = $1 AND user_id = $2 AND expires_at > $3) AS devices"
 );
 
 // A factor that replaces another keeps its `address_verified`, because the user has shown the old factor.
@@ -83,6 +95,21 @@ impl DomainRow for TotpFactor {
     }
 }
 
+/// An account's TOTP secret, and whether it has a second factor of any kind.
+#[derive(Debug)]
+pub struct StoredFactors {
+    pub totp: Option<TotpFactor>,
+    pub has_any: bool,
+}
+
+impl DomainRow for StoredFactors {
+    fn read(row: &PgRow) -> sqlx::Result<Self> {
+        let has_totp: bool = row.try_get("has_totp")?;
+        let totp = has_totp.then(|| TotpFactor::read(row)).transpose()?;
+        Ok(Self { totp, has_any: has_totp || row.try_get("has_others")? })
+    }
+}
+
 impl DomainRow for TotpEnrolment {
     fn read(row: &PgRow) -> sqlx::Result<Self> {
         Ok(Self {
@@ -102,15 +129,24 @@ impl Totp<'_> {
         call.run(query.try_map(read_row).fetch_optional(connection)).await
     }
 
-    /// As [`Self::find`], and whether the account has a second factor of another kind.
-    pub async fn find_with_others(&mut self, user: UserId) -> Result<(Option<TotpFactor>, bool), StoreError> {
+    /// As [`Self::find`], and whether the account has a second factor of any kind.
+    pub async fn find_with_others(&mut self, user: UserId) -> Result<StoredFactors, StoreError> {
+        let query = sqlx::query(FIND_WITH_OTHERS);
         let (connection, tenant, call) = self.0.call("totp.find_with_others")?;
-        let query = sqlx::query(FIND_WITH_OTHERS).bind(tenant.as_str()).bind(user.0).try_map(|row: PgRow| {
-            let has_totp: bool = row.try_get("has_totp")?;
-            let has_others: bool = row.try_get("has_others")?;
-            Ok((has_totp.then(|| TotpFactor::read(&row)).transpose()?, has_others))
-        });
-        call.run(query.fetch_one(connection)).await
+        call.run(query.bind(tenant.as_str()).bind(user.0).try_map(read_row).fetch_one(connection)).await
+    }
+
+    /// As [`Self::find_with_others`], with the devices that are known at `now`. Lock the account by an earlier statement,
+    /// because a statement that waits for a lock does not see what was committed meanwhile.
+    pub async fn find_at_login(
+        &mut self,
+        user: UserId,
+        now: Timestamp,
+    ) -> Result<(StoredFactors, DeviceHashes), StoreError> {
+        let read = |row: PgRow| Ok((StoredFactors::read(&row)?, DeviceHashes(row.try_get("devices")?)));
+        let (connection, tenant, call) = self.0.call("totp.find_with_others")?;
+        let query = sqlx::query(FIND_AT_LOGIN).bind(tenant.as_str()).bind(user.0).bind(to_db(now));
+        call.run(query.try_map(read).fetch_one(connection)).await
     }
 
     /// Makes a secret the active one. `step` is the time step of its first code.

@@ -9,39 +9,34 @@ use hellojohn_domain::accounts::user::UserId;
 use time::OffsetDateTime;
 
 use crate::error::StoreError;
-use crate::pg::rows::{from_columns, from_db, to_db};
+use crate::pg::rows::{from_db, to_db};
+use crate::pg::statement::statement;
 use crate::unit_of_work::UnitOfWork;
 
 /// The known devices of the unit of work's tenant.
 #[derive(Debug)]
 pub struct KnownDevices<'a>(pub(crate) &'a mut UnitOfWork);
 
-/// What is known about a device of an account.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct DeviceHistory {
-    /// The account was used from this device.
-    pub this: bool,
-    /// The account has the entry that earlier formats made for this device.
-    pub former: bool,
-    /// The account was used from any device.
-    pub any: bool,
+/// The hashes of the devices that an account was used from. A login reads them with the second factors.
+#[derive(Debug)]
+pub struct DeviceHashes(pub(crate) Vec<[u8; 32]>);
+
+impl DeviceHashes {
+    pub fn contains(&self, device: &[u8; 32]) -> bool {
+        self.0.contains(device)
+    }
+
+    pub fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
 }
-
-from_columns!(DeviceHistory: this, former, any);
-
-// Expired rows are ignored, even before they are removed.
-const LOOK_UP: &str = "SELECT COALESCE(bool_or(device = $3), false) AS this, \
-    COALESCE(bool_or(device = $5), false) AS former, count(*) > 0 AS \"any\" \
-    FROM known_devices WHERE tenant = $1 AND user_id = $2 AND expires_at > $4";
 
 const FORGET: &str = "DELETE FROM known_devices WHERE tenant = $1 AND user_id = $2 AND device = $3";
 
-// Above the limit, the devices that were not seen for longest are removed.
-const REMEMBER: &str = "WITH over AS ( \
-        DELETE FROM known_devices WHERE tenant = $1 AND user_id = $2 AND device = ANY(ARRAY( \
-            SELECT device FROM known_devices WHERE tenant = $1 AND user_id = $2 AND device <> $3 \
-            ORDER BY seen_at DESC, device OFFSET $6))) \
-    INSERT INTO known_devices (tenant, user_id, device, seen_at, expires_at) VALUES ($1, $2, $3, $4, $5) \
+const FORGET_OLDEST: &str = "DELETE FROM known_devices WHERE tenant = $1 AND user_id = $2 AND device = ANY(ARRAY( \
+    SELECT device FROM known_devices WHERE tenant = $1 AND user_id = $2 ORDER BY seen_at DESC, device OFFSET $3::integer))";
+
+const REMEMBER: &str = "INSERT INTO known_devices (tenant, user_id, device, seen_at, expires_at) VALUES ($1, $2, $3, $4, $5) \
     ON CONFLICT (tenant, user_id, device) DO UPDATE SET seen_at = $4, expires_at = $5";
 
 // If the last notice is old enough, the next one is due now. If not, one more is due at the end of the pause, unless
@@ -56,26 +51,9 @@ const NEXT_NOTICE: &str = "UPDATE users SET device_notice_at = CASE \
     RETURNING device_notice_at";
 
 /// Most devices that are remembered for an account.
-const MAX_DEVICES: i64 = 50;
+const MAX_DEVICES: u8 = 50;
 
 impl KnownDevices<'_> {
-    /// What is known about `device` at `now`.
-    pub async fn look_up(
-        &mut self,
-        user: UserId,
-        [device, former]: [&[u8; 32]; 2],
-        now: Timestamp,
-    ) -> Result<DeviceHistory, StoreError> {
-        let (connection, tenant, call) = self.0.call("known_devices.look_up")?;
-        let query = sqlx::query_as(LOOK_UP)
-            .bind(tenant.as_str())
-            .bind(user.0)
-            .bind(device.as_slice())
-            .bind(to_db(now))
-            .bind(former.as_slice());
-        call.run(query.fetch_one(connection)).await
-    }
-
     /// Deletes one entry.
     pub async fn forget(&mut self, user: UserId, device: &[u8; 32]) -> Result<(), StoreError> {
         let (connection, tenant, call) = self.0.call("known_devices.forget")?;
@@ -83,24 +61,32 @@ impl KnownDevices<'_> {
         call.run(query.execute(connection)).await.map(drop)
     }
 
-    /// Stores that the account was used from `device`, until `until`. Keeps the 50 most recent devices.
+    /// Stores that the account was used from `device`, until `until`, as a deferred write. Keeps the 50 most recent devices.
     pub async fn remember(
         &mut self,
         user: UserId,
-        device: &[u8; 32],
+        (device, known): (&[u8; 32], &DeviceHashes),
         now: Timestamp,
         until: Timestamp,
     ) -> Result<(), StoreError> {
-        let (connection, tenant, call) = self.0.call("known_devices.remember")?;
-        let query = sqlx::query(REMEMBER)
-            .bind(tenant.as_str())
-            .bind(user.0)
-            .bind(device.as_slice())
-            .bind(to_db(now))
-            .bind(to_db(until))
-            .bind(MAX_DEVICES - 1);
-        call.run(query.execute(connection)).await?;
-        Ok(())
+        if known.0.len() >= usize::from(MAX_DEVICES) && !known.contains(device) {
+            let kept = i32::from(MAX_DEVICES) - 1;
+            statement!(
+                self.0,
+                "known_devices.forget_oldest",
+                sqlx::query(FORGET_OLDEST),
+                [user.0, kept],
+                execute
+            )?;
+        }
+        self.0.defer("known_devices.remember", REMEMBER, |query, tenant| {
+            query
+                .bind(tenant.as_str())
+                .bind(user.0)
+                .bind(device.as_slice())
+                .bind(to_db(now))
+                .bind(to_db(until))
+        })
     }
 
     /// When a notice written at `now` may be sent, with a `pause` (whole seconds) between two notices. Reserves that

@@ -186,8 +186,8 @@ impl FromRow<'_, PgRow> for SessionWithUser {
 
 impl BrowserSessions<'_> {
     /// Starts the session whose cookie has this hash. It must belong to the unit of work's tenant. The account's
-    /// owner sees `user_agent` and `ip`.
-    pub async fn insert(
+    /// owner sees `user_agent` and `ip`. It is a deferred write.
+    pub fn insert(
         &mut self,
         hash: &TokenHash,
         session: &BrowserSession,
@@ -195,26 +195,26 @@ impl BrowserSessions<'_> {
         ip: Option<IpAddr>,
     ) -> Result<(), StoreError> {
         const NAME: &str = "browser_sessions.insert";
-        let (connection, tenant, call) = self.0.call(NAME)?;
-        if session.tenant != *tenant {
+        if self.0.tenant() != Some(&session.tenant) {
             return Err(StoreError::internal(NAME, "a session of another tenant"));
         }
         let client = session.client.as_ref();
-        let query = sqlx::query(INSERT)
-            .bind(tenant.as_str())
-            .bind(session.id.0)
-            .bind(hash.0.as_slice())
-            .bind(session.user_id.0)
-            .bind(client.map_or(Uuid::nil(), |client| client.uuid))
-            .bind(client.map(|client| client.client_id.as_str()))
-            .bind(&session.amr)
-            .bind(to_db(session.auth_time))
-            .bind(to_db(session.created_at))
-            .bind(to_db(session.expires_at))
-            .bind(user_agent)
-            .bind(ip.map(|ip| ip.to_canonical().to_string()))
-            .bind(stored_provenance(session.provenance));
-        call.run(query.execute(connection)).await?;
+        self.0.defer(NAME, INSERT, |query, tenant| {
+            query
+                .bind(tenant.as_str())
+                .bind(session.id.0)
+                .bind(hash.0.as_slice())
+                .bind(session.user_id.0)
+                .bind(client.map_or(Uuid::nil(), |client| client.uuid))
+                .bind(client.map(|client| client.client_id.as_str()))
+                .bind(&session.amr)
+                .bind(to_db(session.auth_time))
+                .bind(to_db(session.created_at))
+                .bind(to_db(session.expires_at))
+                .bind(user_agent)
+                .bind(ip.map(|ip| ip.to_canonical().to_string()))
+                .bind(stored_provenance(session.provenance))
+        })?;
         self.0.report(|tenant| NewEvent {
             client_id: client.map(|client| client.client_id.to_string()),
             session_id: Some(session.id.0),
@@ -250,6 +250,7 @@ impl BrowserSessions<'_> {
         client: Uuid,
         organization: OrganizationId,
     ) -> Result<(), StoreError> {
+        self.0.write_deferred("browser_sessions.insert").await?;
         let (connection, tenant, call) = self.0.call("browser_sessions.choose_organization")?;
         let query = sqlx::query(CHOOSE_ORGANIZATION)
             .bind(tenant.as_str())
