@@ -7,6 +7,7 @@ pub mod error;
 mod file_limit;
 mod forwarding;
 mod grpc_tls;
+mod json_log;
 mod languages;
 pub mod lifecycle;
 pub mod listeners;

@@ -15,6 +15,7 @@ use tracing_subscriber::registry::LookupSpan;
 use tracing_subscriber::util::SubscriberInitExt as _;
 use tracing_subscriber::{EnvFilter, Layer, Registry};
 
+use super::json_log::JsonLine;
 use super::released_log_targets::with_present_names;
 use super::traces::Traces;
 
@@ -69,13 +70,9 @@ where
         .with_max_level_hint(LevelFilter::TRACE);
     let filter = filter.and(retries);
     let lines: Box<dyn Layer<Registry> + Send + Sync> = match format {
-        LogFormat::Json => tracing_subscriber::fmt::layer()
-            .json()
-            .flatten_event(true)
-            .with_current_span(true)
-            .with_span_list(false)
-            .with_writer(writer)
-            .boxed(),
+        LogFormat::Json => {
+            tracing_subscriber::fmt::layer().json().event_format(JsonLine::new()).with_writer(writer).boxed()
+        }
         LogFormat::Text => tracing_subscriber::fmt::layer().with_ansi(ansi).with_writer(writer).boxed(),
     };
     tracing_subscriber::registry().with(lines.with_filter(filter))
@@ -152,6 +149,23 @@ mod tests {
         assert_eq!(line["user"], "a\n{\"forged\":true}");
         assert_eq!(line["span"]["request_id"], "r1");
         assert!(line["timestamp"].as_str().unwrap().ends_with('Z'));
+    }
+
+    #[test]
+    fn a_json_line_has_its_innermost_span_with_all_its_fields() {
+        let text = captured("info", "json", || {
+            tracing::info!("outside");
+            let request = tracing::info_span!("request", id = "a\"}\n", trace = tracing::field::Empty);
+            request.record("trace", 7);
+            let _request = request.entered();
+            tracing::info!("}}");
+            tracing::info_span!("bare").in_scope(|| tracing::info!("inside"));
+        });
+        let spans =
+            text.lines().map(|line| serde_json::from_str::<serde_json::Value>(line).unwrap()["span"].take());
+        let expected =
+            serde_json::json!([null, {"name": "request", "id": "a\"}\n", "trace": 7}, {"name": "bare"}]);
+        assert_eq!(spans.collect::<serde_json::Value>(), expected);
     }
 
     #[test]
