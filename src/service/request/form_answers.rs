@@ -4,6 +4,8 @@
 //! worked on again.
 
 use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
+use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
 use hellojohn_control::{Slug, TenantEntry};
@@ -85,20 +87,21 @@ impl RepeatedForms {
         let key = Box::new(FormKey::of(form).map_err(Error::internal)?);
         // A run that an outage interrupted could not give its claim back, and the request must not wait for itself.
         let had_claim = RequestScope::take_earlier_step(CLAIMED);
-        let mut has_claim = had_claim;
+        let has_claim = &AtomicBool::new(had_claim);
         let wait = async {
             loop {
                 let (now, hash) = (self.0.clock.now(), key.hash);
-                // After an error or a timeout, nobody knows whether the claim was stored.
-                has_claim |= may_claim;
                 let claim = self.0.stores.write_once(&entry.tenant, async move |work| {
+                    // If the statement fails or times out, nobody knows whether the claim was stored. Without a connection
+                    // it was not, so requests that wait for a failover still compete for it.
+                    has_claim.fetch_or(may_claim, Relaxed);
                     if may_claim && work.form_answers().claim(&hash, now, now.plus(LONGEST_WAIT)).await? {
                         return Ok((true, None));
                     }
                     Ok((false, work.form_answers().find(&hash, now).await?))
                 });
                 let (is_first, sealed) = claim.await?;
-                has_claim = had_claim || is_first;
+                has_claim.store(had_claim || is_first, Relaxed);
                 if is_first || had_claim && sealed.is_none() {
                     return Ok(Some(FormTurn::First(FormClaim { entry, key })));
                 }
@@ -113,7 +116,7 @@ impl RepeatedForms {
             }
         };
         let turn = timeout(LONGEST_WAIT, RequestScope::enter(None, wait)).await;
-        if has_claim {
+        if has_claim.load(Relaxed) {
             RequestScope::note_step(CLAIMED);
         }
         turn.map_err(|_| Code::DeadlineExceeded)?

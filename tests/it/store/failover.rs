@@ -144,6 +144,31 @@ async fn an_interrupted_form_logs_in_and_an_interrupted_sign_on_gets_its_code() 
 }
 
 #[tokio::test]
+async fn a_form_that_is_sent_twice_during_an_outage_logs_in_once() {
+    let mut world = World::with_apps().await;
+    world.register("acme", ANN).await;
+    let link = world.link_database(29, &Choice::default()).await;
+    let mut first = world.visitor();
+    let page = first.open("/t/acme/login").await;
+    let mut second = first.clone();
+    link.stop();
+    // This request finds the broken connections, so that the forms get none.
+    let other = Box::pin(world.try_login("acme", "bob@example.com", PASSWORD));
+    let forms = Box::pin(async {
+        world.wait_for_outage_of(Duration::from_millis(100)).await;
+        tokio::join!(first.submit_login(&page, ANN), second.submit_login(&page, ANN))
+    });
+    let (_, (one, another), ()) = tokio::join!(other, forms, async {
+        world.wait_for_outage_of(Duration::from_secs(1)).await;
+        link.start();
+    });
+    assert_eq!([one.answer.status, another.answer.status], [303, 303], "{}", another.text());
+    assert_eq!((&first.jar, world.count("SELECT count(*) FROM browser_sessions").await), (&second.jar, 1));
+    drop((first, second));
+    world.end().await;
+}
+
+#[tokio::test]
 async fn an_interrupted_redemption_of_a_code_stores_its_whole_session_once() {
     let mut world = World::with_apps().await;
     world.put_client("acme", "app", json!({"first_party": true})).await;
