@@ -11,7 +11,7 @@ use std::sync::Arc;
 
 use clap::{Args, Subcommand};
 use hellojohn_api::operations::health::{GetReadiness, Readiness};
-use hellojohn_client::{AllowedHosts, ApiClient, RetryLimits};
+use hellojohn_client::{AllowedHosts, ApiClient, CallError, RetryLimits};
 use hellojohn_config::sections::cluster::parse_leader_redirects;
 use hellojohn_config::value::url::BaseUrl;
 use serde_json::{Value, json};
@@ -125,7 +125,7 @@ async fn open_nodes(
         let api = address.open(context)?;
         let answer = api.look(GetReadiness::call()).await.map_err(|error| {
             // Includes the error page of a reverse proxy whose node is down.
-            let mut failure = CommandError::from(error);
+            let mut failure = readiness_error(error);
             failure.exit = ExitKind::Unavailable;
             failure
         })?;
@@ -170,9 +170,19 @@ fn read_node_urls(body: &Readiness, source: &BaseUrl) -> Result<BTreeMap<String,
 
 async fn ask(api: &ApiClient, name: Option<String>) -> NodeReadiness {
     let answer = api.look(GetReadiness::call()).await;
-    let answer =
-        answer.map(|answer| (answer.status, answer.json)).map_err(|error| extract_reason(error.into()));
+    let answer = answer
+        .map(|answer| (answer.status, answer.json))
+        .map_err(|error| extract_reason(readiness_error(error)));
     NodeReadiness { url: api.base().clone(), name, answer }
+}
+
+/// The shipped load balancers deny `/readyz`, with a page of their own.
+fn readiness_error(error: CallError) -> CommandError {
+    match error {
+        CallError::Strange(what) => CommandError::failed(format!("the answer is not hellojohn's: {what}"))
+            .because("no node responded; a load balancer keeps /readyz private, so give a node's own address in --url"),
+        other => other.into(),
+    }
 }
 
 /// The cause of a failed call, without the command's advice.
@@ -270,6 +280,12 @@ mod tests {
         assert_eq!(gone.to_json()["reachable"], false);
         let refused = NodeReadiness { answer: Ok((503, json!({"status": 503}))), ..gone };
         assert_eq!(refused.row().join("|"), "node2|http://localhost:8081|503|||||||");
+    }
+
+    #[test]
+    fn the_page_of_a_load_balancer_leads_to_a_node() {
+        let note = extract_reason(readiness_error(CallError::Strange("it did not send JSON".to_owned())));
+        assert!(note.ends_with("give a node's own address in --url"), "{note}");
     }
 
     #[test]
