@@ -18,7 +18,7 @@ SERVERS = "ours", "theirs"
 ROWS = list(dict.fromkeys(result["what"] for result in RESULTS if "what" in result))
 AUDITED = "refresh", "single sign-on", "password login"
 # Times Keycloak's rate at equal work.
-LEAST_TIMES = {"userinfo": 5, "introspection": 5, "refresh": 3, "single sign-on": 3, "password login": 1}
+LEAST_TIMES = {"userinfo": 5, "introspection": 5, "refresh": 3, "single sign-on": 4, "password login": 2.5}
 MOST_MEMORY_SHARE = 0.1
 # The mean gain of all rows from one round to the next that ends the warm-up, and the gain that shows that it ended too soon.
 LEVEL_GAIN, RISING_GAIN = 1.03, 1.15
@@ -48,6 +48,12 @@ def rates(table: str, what: str, with_postgres: bool = True) -> list[float]:
 
 def times(what: str) -> float:
     return divide(*rates("equal", what))
+
+
+def spread(table: str, what: str) -> str:
+    rounds = zip(*(counted(table, what, server) for server in SERVERS), strict=True)
+    ratios = [divide(turn_rate(ours), turn_rate(theirs)) for ours, theirs in rounds]
+    return f"{min(ratios):.2f} to {max(ratios):.2f}"
 
 
 def peaks(table: str) -> list[float]:
@@ -80,10 +86,10 @@ def print_rates(table: str) -> None:
     rows = []
     for what in ROWS:
         both = rates(table, what)
-        ratios = divide(*both), divide(*rates(table, what, with_postgres=False))
+        ratios = f"{divide(*both):.2f}", spread(table, what), f"{divide(*rates(table, what, with_postgres=False)):.2f}"
         p99 = (median(turn["p99_ms"] for turn in counted(table, what, server)) for server in SERVERS)
-        rows.append([what, *map(number, both), *(f"{ratio:.2f}" for ratio in ratios), *map(number, p99)])
-    heads = "ratio", "ratio without PostgreSQL's time", "our p99, ms", "Keycloak's p99, ms"
+        rows.append([what, *map(number, both), *ratios, *map(number, p99)])
+    heads = "ratio", "spread", "ratio without PostgreSQL's time", "our p99, ms", "Keycloak's p99, ms"
     print_table(["work", "hellojohn", "Keycloak", *heads], rows)
 
 
@@ -109,7 +115,8 @@ def print_warm_up() -> None:
 
 
 def print_summary(version: str) -> None:
-    ours, theirs = peaks("equal")
+    ours, theirs = starts("mib")
+    weakest, *_, strongest = sorted(ROWS, key=times)
     slower = [
         f" With each side's defaults, Keycloak is {divide(*reversed(both)):.1f} times as fast at a {what}"
         + (", because its hash is cheaper." if what == "password login" else " request.")
@@ -117,9 +124,9 @@ def print_summary(version: str) -> None:
         if (both := rates("defaults", what))[0] < both[1]
     ]
     print(
-        f"**At equal work and processor time, hellojohn serves {times('userinfo'):.1f} times as many userinfo requests as "
-        f"Keycloak {version}, {times('refresh'):.1f} times as many refreshes, and {times('password login'):.1f} times as many "
-        f"password logins.** It needs {ours:,} MiB of memory for that, and Keycloak {theirs:,} MiB.{''.join(slower)}"
+        f"**At equal work and processor time, hellojohn serves {times(weakest):.1f} to {times(strongest):.1f} times as many "
+        f"requests as Keycloak {version}.** The weakest row is \"{weakest}\".{''.join(slower)} "
+        f"An idle node has {ours:,} MiB of memory, and Keycloak {theirs:,} MiB."
     )
 
 

@@ -25,7 +25,7 @@ request() {
   if [[ $2 == 'client credentials' ]]; then
     "${@:3}" "${PLACE[1]}${PLACE[3]}" "$(basic "${PLACE[0]}" service)" POST grant_type=client_credentials
   else
-    company_request "$2" "${PLACE[@]}" "${@:3}"
+    company_request "${2%, one connection}" "${PLACE[@]}" "${@:3}"
   fi
 }
 
@@ -52,7 +52,9 @@ keep_result() { jq -c . <<<"$1" | tee -a "$results" >&2; }
 
 # run_turn TABLE KIND SECONDS SERVER WHAT WORK: WORK is what an answer must show, as work_of prints it.
 run_turn() {
-  local table=$1 kind=$2 server=$4 what=$5 work=$6 pid rows turn found unanswered=$connections load=(request "$4" "$5" send_for "$3")
+  local table=$1 kind=$2 server=$4 what=$5 work=$6 connections=$connections pid rows turn found
+  if [[ $what == *', one connection' ]]; then connections=1; fi
+  local unanswered=$connections load=(request "$server" "$what" send_for "$3")
   if [[ $what == 'password login' ]]; then load=(act "$server" repeat "$3" "${login_users[@]}") unanswered=0; fi
   pid=$(pid_of "$server") rows=$(count_audit_rows "$server")
   turn=$(time_turn "$server" "$pid" with_compiler_time "$pid" "${load[@]}") || die "$what: the turn of $server failed"
@@ -72,8 +74,8 @@ run_turn() {
 # run_round TABLE KIND SECONDS SERVER…: a turn of each row. The audited rows come last, so no late request of theirs counts for another.
 run_round() {
   local row server
-  for row in userinfo=email introspection=active 'client credentials=access:RS256' refresh=access:RS256,id:RS256,refresh_token \
-    'single sign-on=access:RS256,id:RS256,refresh_token' 'password login='; do
+  for row in userinfo=email 'userinfo, one connection=email' introspection=active 'client credentials=access:RS256' \
+    refresh=access:RS256,id:RS256,refresh_token 'single sign-on=access:RS256,id:RS256,refresh_token' 'password login='; do
     for server in "${@:4}"; do run_turn "$1" "$2" "$3" "$server" "${row%%=*}" "${row#*=}"; done
   done
 }
@@ -101,6 +103,8 @@ check_settings() {
   patiently act "$1" repeat 0 "${login_users[@]}" >/dev/null
   if act "$1" try template >/dev/null 2>&1; then access=open; fi
   first=$(act "$1" try "${login_users[0]}")
+  # Keycloak compares the times of refresh tokens in whole seconds, so on a fast machine it would miss the reuse.
+  sleep 1.2
   # Twice, because hellojohn lets a client repeat its last refresh.
   next=$(refresh_with "$1" "$first") || die "$1 refuses a new refresh token"
   refresh_with "$1" "$next" >/dev/null || die "$1 refuses the successor of a refresh token"
