@@ -1,11 +1,11 @@
 # shellcheck shell=bash
-# A build of an older release, to try beside this tree; sourced by drill and the benchmarks.
+# The ways to install a release, and a build of an older one to try beside this tree.
 
 # The newest release. This build must work beside it, and be as fast. `scripts/release --set-version` sets it.
 # shellcheck disable=SC2034 # for the scripts that source this file
 PREVIOUS_RELEASE=bed00a9d
 # shellcheck disable=SC2034 # for the scripts that source this file
-FIRST_RELEASE=e250931
+INSTALL_WAYS=(archive deb image compose cluster ansible chart restore cargo)
 
 # released_build COMMIT PROFILE: prints the program of that release. Builds it unless it was built before; false when this clone lacks the commit.
 released_build() {

@@ -29,9 +29,13 @@ begin_paced_refreshes() {
   refresh_next "$paced_sessions"
 }
 
-# Call it after all other work, because a change of the tenant starts jobs.
+# stop_auditing_refreshes old|new: call it after all other work, because a change of the tenant starts jobs.
 stop_auditing_refreshes() {
-  admin PUT '' '{"settings": {"audit": {"refreshes": false}}}' >/dev/null
+  local audit='{"refreshes": false}'
+  if [[ $1 == new ]]; then audit='{"hourlyRefreshes": true}'; fi
+  admin PUT '' "{\"settings\": {\"audit\": $audit}}" >/dev/null
+  # The hour may have changed since the last refresh.
+  refresh_next "$paced_sessions"
   wait_for_sweep
   company_sql -c VACUUM
 }
