@@ -222,7 +222,7 @@ object! {
         RecentLogin events: Option<EventSettings> = None, since ACCESS_FORMAT;
         /// The receivers of events and the log collectors, by name. Set an entry to `null` to remove it.
         RecentLogin webhooks: BTreeMap<String, Webhook> = BTreeMap::new(), since ACCESS_FORMAT;
-        /// The URLs that allow or refuse new accounts, and that check the passwords of imported users. Default: none.
+        /// The URLs that allow or refuse new accounts, check the passwords of imported users, and supply claims. Default: none.
         RecentLogin hooks: Option<TenantHooks> = None, since PRODUCTS_FORMAT;
         /// The SCIM servers at which applications get the accounts of their users, by `client_id`. Set an entry to `null`
         /// to remove it. The accounts then stay as they are.
