@@ -43,6 +43,8 @@ impl DroppedItems {
             // Browsers make passkeys only for the domain of the page.
             if let Some(passkeys) = &mut tenant.settings.passkeys {
                 passkeys.rp_id = config.server.public_url.url().domain().map(str::to_owned);
+                // They need the tenant's own domain, without which its document could not be changed again.
+                self.add("origins of passkeys", take(&mut passkeys.origins).len());
             }
             for client in entry.clients.iter_mut().map(Arc::make_mut) {
                 self.add_one("back-channel logout URIs", client.backchannel_logout_uri.take());

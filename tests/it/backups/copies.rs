@@ -259,6 +259,8 @@ async fn a_staging_copy_has_the_users_and_none_of_productions_keys_secrets_and_r
     let secret = world.secret("acme", "server").await;
     Box::pin(receivers.furnish(&world)).await;
     world.set(json!({"saml": {"keys": {"first": {}}, "activeKey": "first"}, "issuerMode": "path", "passkeys": {}})).await;
+    let passkeys = json!({"rpId": "acme.example", "origins": ["https://app.acme.example"]});
+    world.set(json!({"publicUrl": "https://login.acme.example", "passkeys": passkeys})).await;
     let mut key_sets = Vec::new();
     for path in ["/.well-known/jwks.json", "/.well-known/jwks/acme.json"] {
         key_sets.push((path, world.get(path, "").await.json()));
@@ -295,6 +297,7 @@ async fn a_staging_copy_has_the_users_and_none_of_productions_keys_secrets_and_r
         ("logins", 2),
         ("SAML", 1),
         ("back-channel", 1),
+        ("origins of passkeys", 1),
     ] {
         assert_eq!(dropped(what), Some(count), "{what}: {report}");
     }
