@@ -103,7 +103,7 @@ check_settings() {
   patiently act "$1" repeat 0 "${login_users[@]}" >/dev/null
   if act "$1" try template >/dev/null 2>&1; then access=open; fi
   first=$(act "$1" try "${login_users[0]}")
-  # Keycloak compares the times of refresh tokens in whole seconds, so on a fast machine it would miss the reuse.
+  # Keycloak misses a reuse if all refreshes fall into one second. Only the clock can end this wait.
   sleep 1.2
   # Twice, because hellojohn lets a client repeat its last refresh.
   next=$(refresh_with "$1" "$first") || die "$1 refuses a new refresh token"
