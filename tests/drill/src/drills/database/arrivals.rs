@@ -48,8 +48,8 @@ const STOCK: Duration = Duration::from_secs(45);
 const LATE: Duration = Duration::from_secs(1);
 /// Without `--rate`, the first of these that the machine can carry.
 const RATES: [u16; 3] = [20, 10, 5];
-/// The servers of six hosts share this machine, and the logins that waited need spare processor time after an outage.
-const MOST_SHARE_OF_HASHES: f64 = 0.25;
+/// The hashes that pile up in a failover of 24 s must fit into the 3 s that a node lets logins queue.
+const MOST_SHARE_OF_HASHES: f64 = 3.0 / 24.0;
 
 /// The highest rate at which password hashes leave most of the processors to the rest.
 pub(super) fn fitting_rate(hash_time: Duration, cores: usize) -> u16 {
@@ -145,7 +145,7 @@ mod tests {
     #[test]
     fn fewer_users_arrive_where_hashes_are_slow() {
         for (milliseconds, cores, rate) in
-            [(1, 2, 20), (160, 2, 20), (170, 2, 10), (170, 4, 20), (330, 2, 10), (340, 2, 5), (9000, 1, 5)]
+            [(1, 2, 20), (80, 2, 20), (85, 2, 10), (85, 4, 20), (165, 2, 10), (170, 2, 5), (9000, 1, 5)]
         {
             let fitting = fitting_rate(Duration::from_millis(milliseconds), cores);
             assert_eq!(fitting, rate, "{milliseconds} ms on {cores} cores");
