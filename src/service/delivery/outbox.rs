@@ -12,7 +12,7 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use futures::StreamExt as _;
-use hellojohn_control::{Slug, Timestamp, View};
+use hellojohn_control::{Slug, TenantEntry, Timestamp, View};
 use hellojohn_domain::runtime::mutex::lock;
 use hellojohn_domain::runtime::rng::{OsRng, bytes};
 use hellojohn_domain::runtime::shared_limit::SharedLimit;
@@ -162,6 +162,29 @@ pub struct Lane<S: MessageSender> {
     pub recipients: <S::Message as OutboxMessage>::Recipients,
     /// What is needed to reach it.
     pub receiver: S::Receiver,
+}
+
+impl<S: MessageSender<Message: OutboxMessage<Recipients = String>>> Lane<S> {
+    /// A lane for each of these tenants, unless `database` has only a copy of its messages or those of a deleted tenant with its slug.
+    pub(crate) async fn of_tenants(
+        stores: &UserStores,
+        view: &View,
+        database: &Database,
+        slugs: Vec<String>,
+        receiver: impl Fn(&Arc<TenantEntry>) -> S::Receiver,
+    ) -> Vec<Self> {
+        let mut lanes = Vec::new();
+        for slug in slugs {
+            let Some(entry) = Slug::parse(&slug).ok().and_then(|slug| view.tenant(&slug)) else { continue };
+            if !stores.is_copy_of_move(database, &entry.tenant)
+                && stores.check_generation(database, &entry.tenant).await.is_ok()
+            {
+                let tenant = Some(entry.tenant.slug.clone());
+                lanes.push(Self { name: slug.clone(), tenant, recipients: slug, receiver: receiver(entry) });
+            }
+        }
+        lanes
+    }
 }
 
 /// Why a message was not accepted.

@@ -10,7 +10,7 @@ use hellojohn_cluster::Sealing;
 use hellojohn_connectors::outbound::sms_gateway::{SmsError, SmsGateway};
 use hellojohn_connectors::outbound::{OutboundClient, OutboundError};
 use hellojohn_control::documents::{SecretField, Tenant};
-use hellojohn_control::{Slug, Timestamp, View};
+use hellojohn_control::{Timestamp, View};
 use hellojohn_crypto::subject_key::SubjectHasher;
 use hellojohn_domain::accounts::phone_number::PhoneNumber;
 use hellojohn_domain::accounts::user::UserId;
@@ -123,22 +123,8 @@ impl MessageSender for SmsSender {
     }
 
     async fn lanes(&self, stores: &UserStores, view: &View, database: &Database) -> Result<Vec<Lane<Self>>> {
-        let mut lanes = Vec::new();
-        for slug in database.tenants_with_due_sms(stores.now()).await? {
-            let Some(entry) = Slug::parse(&slug).ok().and_then(|slug| view.tenant(&slug)) else { continue };
-            // A new tenant with the slug of a deleted one must not pay for its messages.
-            if !stores.is_copy_of_move(database, &entry.tenant)
-                && stores.check_generation(database, &entry.tenant).await.is_ok()
-            {
-                lanes.push(Lane {
-                    name: slug.clone(),
-                    tenant: Some(entry.tenant.slug.clone()),
-                    recipients: slug,
-                    receiver: self.gateway_of(&entry.tenant),
-                });
-            }
-        }
-        Ok(lanes)
+        let due = database.tenants_with_due_sms(stores.now()).await?;
+        Ok(Lane::of_tenants(stores, view, database, due, |entry| self.gateway_of(&entry.tenant)).await)
     }
 
     async fn send(

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use hellojohn_connectors::providers::ProviderError;
 use hellojohn_control::documents::SocialKind;
-use hellojohn_control::{Slug, TenantEntry, Timestamp, View};
+use hellojohn_control::{TenantEntry, Timestamp, View};
 use hellojohn_store::Database;
 use hellojohn_store::pg::delivery::outbox::Taken;
 use hellojohn_store::pg::sources::apple_grants::AppleGrant;
@@ -58,22 +58,8 @@ impl MessageSender for AppleRevoker {
     }
 
     async fn lanes(&self, stores: &UserStores, view: &View, database: &Database) -> Result<Vec<Lane<Self>>> {
-        let mut lanes = Vec::new();
-        for slug in database.tenants_with_due_revocations(stores.now()).await? {
-            let Some(entry) = Slug::parse(&slug).ok().and_then(|slug| view.tenant(&slug)) else { continue };
-            // A new tenant with the slug of a deleted one must not get its tokens.
-            if !stores.is_copy_of_move(database, &entry.tenant)
-                && stores.check_generation(database, &entry.tenant).await.is_ok()
-            {
-                lanes.push(Lane {
-                    name: slug.clone(),
-                    tenant: Some(entry.tenant.slug.clone()),
-                    recipients: slug,
-                    receiver: Arc::clone(entry),
-                });
-            }
-        }
-        Ok(lanes)
+        let due = database.tenants_with_due_revocations(stores.now()).await?;
+        Ok(Lane::of_tenants(stores, view, database, due, Arc::clone).await)
     }
 
     async fn send(
