@@ -81,10 +81,10 @@ pub(super) async fn administer(world: &World, method: &str, path: &str, body: Va
     let body = if body.is_null() { String::new() } else { body.to_string() };
     let query = if path.starts_with("tenants") { "" } else { "?tenant_id=acme" };
     let mut request = call(method, &format!("/v1/admin/{path}{query}"), Some(&world.root()), &body);
-    request.headers_mut().insert("x-correlation-id", "ticket-'7".parse().unwrap());
+    request.headers_mut().insert("x-correlation-id", r"ticket-\'7".parse().unwrap());
     let answer = world.send(request).await;
     assert!(answer.status.is_success(), "{path}: {}", answer.text());
-    assert_eq!(answer.header("x-correlation-id"), Some("ticket-'7"));
+    assert_eq!(answer.header("x-correlation-id"), Some(r"ticket-\'7"));
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -153,7 +153,7 @@ async fn the_life_of_an_account_gives_every_type_as_it_is_described() {
         assert_eq!(types(&events).iter().filter(|name| **name == once).count(), 1, "{once}");
     }
     for name in ["user.disabled", "role.granted", "user.password_changed", "client.changed"] {
-        assert_eq!(first(&events, name)["correlation_id"], "ticket-'7", "{name}");
+        assert_eq!(first(&events, name)["correlation_id"], r"ticket-\'7", "{name}");
     }
     assert_eq!(
         first(&events, "group.member_added")["data"],

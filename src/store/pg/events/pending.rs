@@ -5,7 +5,6 @@
 
 use std::sync::Arc;
 
-use data_encoding::HEXLOWER;
 use hellojohn_control::Slug;
 use hellojohn_domain::events::{NewEvent, TenantEvent};
 use sqlx::postgres::{PgArguments, PgRow};
@@ -32,14 +31,15 @@ pub struct EventSwitch {
 }
 
 impl EventSwitch {
-    /// It shares a message with `BEGIN`, so it can have no parameters. In hexadecimal, no value can leave its quotes.
+    /// It shares a message with `BEGIN`, so it can have no parameters. With each character escaped, no value can leave its quotes.
+    /// Unlike a `SELECT` of `set_config`, `SET` needs no plan.
     pub(crate) fn statement(&self, tenant: &Slug) -> String {
         let set = |name: &str, value: &str| {
-            let digits = HEXLOWER.encode(value.as_bytes());
-            format!("set_config('hellojohn.{name}', convert_from(decode('{digits}', 'hex'), 'UTF8'), true)")
+            let escapes = String::from_iter(value.chars().map(|one| format!("\\U{:08x}", u32::from(one))));
+            format!("SET LOCAL hellojohn.{name} = E'{escapes}'")
         };
         let correlation_id = self.correlation_id.as_deref().unwrap_or_default();
-        format!("SELECT {}, {}", set("events", tenant.as_str()), set("correlation_id", correlation_id))
+        format!("{}; {}", set("events", tenant.as_str()), set("correlation_id", correlation_id))
     }
 }
 
