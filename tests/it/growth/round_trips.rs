@@ -13,7 +13,7 @@ const GATEWAY_PASSWORD: &str = "a-password-of-resource-servers";
 
 const PINNED: &str = "\
 login page:
-login form: form_answers.claim users.find_by_email begin users.find_for_update totp.find_with_others audit.insert commit \
+login form: form_answers.claim users.find_by_email begin users.find_for_update totp.find_at_login audit.insert commit \
     form_answers.keep
 first code: browser_sessions.find_with_user authorization_codes.insert_if_consented
 code exchange: authorization_codes.look authorization_codes.redeem
@@ -21,7 +21,7 @@ single sign-on: browser_sessions.find_with_user authorization_codes.insert_if_co
 userinfo: standing
 introspection: standing
 refresh: exchange.look exchange.rotate
-login at the API: users.find_by_email begin users.find_for_update totp.find_with_others audit.insert commit
+login at the API: users.find_by_email begin users.find_for_update totp.find_at_login audit.insert commit
 ";
 
 /// Adds a line with the operations of `work`.

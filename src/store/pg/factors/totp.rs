@@ -144,7 +144,7 @@ impl Totp<'_> {
         now: Timestamp,
     ) -> Result<(StoredFactors, DeviceHashes), StoreError> {
         let read = |row: PgRow| Ok((StoredFactors::read(&row)?, DeviceHashes(row.try_get("devices")?)));
-        let (connection, tenant, call) = self.0.call("totp.find_with_others")?;
+        let (connection, tenant, call) = self.0.call("totp.find_at_login")?;
         let query = sqlx::query(FIND_AT_LOGIN).bind(tenant.as_str()).bind(user.0).bind(to_db(now));
         call.run(query.try_map(read).fetch_one(connection)).await
     }
