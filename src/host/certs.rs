@@ -1,4 +1,4 @@
-//! `hellojohn cluster certs`: a development CA and one certificate a node.
+//! `hellojohn cluster certs`: a private CA and one certificate a node.
 //!
 //! A node certificate is P-256, for serverAuth and clientAuth. Its SAN is the node's name, and other names only on
 //! request. A CA that is in the directory already is used again, so that nodes can be added later. Key files are

@@ -20,13 +20,13 @@ use hellojohn_cli::runtime::block_on;
 pub enum AllClusterCommands {
     #[command(flatten)]
     Api(ClusterCommand),
-    /// Create a development CA and a certificate for each node
+    /// Create a private CA and a certificate for each node
     ///
     /// The DNS names of a certificate are the node's name and the names from --san. Each certificate is valid for
     /// both client and server authentication. If the directory already contains a CA, the command reuses it, so you
     /// can add nodes later.
     ///
-    /// In production, use certificates from your own CA.
+    /// Keep ca-key.pem away from the nodes, because anyone with that key can join the cluster.
     #[command(after_long_help = "Examples:
   hellojohn cluster certs --out .local/certs --node node1 --node node2 --node node3
   hellojohn cluster certs --out certs --node n4 --san raft.example.com")]
