@@ -68,8 +68,12 @@ impl<'a> BoundSource<'a> {
         Some(Self { tenant, kind, name, organization: organization.as_deref()?, domains, group_roles })
     }
 
-    /// A source that can give this email address to an account.
-    pub(crate) fn for_email(tenant: &'a Tenant, email: &Email) -> Option<Self> {
+    /// What the sources give that can assign this email address. If they are of several organizations, it opens none of them.
+    pub(crate) fn provenance_for_email(
+        tenant: &'a Tenant,
+        email: &Email,
+        at: Timestamp,
+    ) -> Option<Provenance> {
         let settings = &tenant.settings;
         let providers = settings.social_providers.keys().map(|name| (SourceKind::Provider, name));
         let directories = settings.directories.keys().map(|name| (SourceKind::Directory, name));
@@ -77,7 +81,10 @@ impl<'a> BoundSource<'a> {
         let sources = providers.chain(directories).chain(scim);
         sources
             .filter_map(|(kind, name)| Self::find(tenant, kind, name))
-            .find(|source| source.is_granted(email))
+            .filter(|source| source.is_granted(email))
+            .map(|source| source.confinement())
+            .reduce(|one, other| if one == other { one } else { NO_ORGANIZATION })
+            .map(|organization| VerifiedBy::Organization(organization).at(at))
     }
 
     /// The source of a login, if it belongs to an organization.

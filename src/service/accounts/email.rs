@@ -151,9 +151,9 @@ async fn forget_former_proofs(
         EmailChanger::Succession => VerifiedBy::Source.at(now),
     };
     // The user has shown both mailboxes. Anybody else moves proofs along that the former address's organization may have made.
-    let of_former = BoundSource::for_email(tenant, former)
+    let of_former = BoundSource::provenance_for_email(tenant, former, now)
         .filter(|_| !provenance.is_confined() && !matches!(by, EmailChanger::User));
-    let of_methods = of_former.map_or(provenance, |source| source.provenance(now));
+    let of_methods = of_former.unwrap_or(provenance);
     work.users().replace_provenance(user, of_methods, provenance.is_confined()).await?;
     if user.email_verified {
         work.users().note_email_provenance(user.id, provenance).await?;

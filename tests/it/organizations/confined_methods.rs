@@ -83,6 +83,25 @@ impl PageBrowser<'_> {
 }
 
 #[tokio::test]
+async fn a_session_from_a_domain_of_two_organizations_opens_neither_at_a_new_email_address() {
+    let (mailing, id) = Box::pin(with_two_organizations()).await;
+    let world = &mailing.world;
+    let hooli = world.add_organization_named("hooli").await;
+    let source = Source::new(world, "acme", "hooli").await;
+    source.set(json!({"organization": hooli, "domains": ["example.com"]})).await;
+    world.give_membership("hooli", &id, "owner").await;
+    let mut earlier = world.visitor();
+    earlier.sit(ANN).await;
+    assert_eq!(earlier.enter("globex").await.as_deref(), Some("globex"));
+
+    let (path, moved) = (format!("/v1/admin/users/{id}?tenant_id=acme"), "ann@elsewhere.example");
+    let change = json!({"email": moved, "email_verified": true});
+    assert_eq!(world.ask("PATCH", &path, &world.root(), change).await.status, 200);
+    assert_eq!((earlier.enter("globex").await, earlier.enter("hooli").await), (None, None));
+    earlier.open("/t/acme/account").await.shows(200, "Verify email address");
+}
+
+#[tokio::test]
 async fn an_account_that_an_organization_has_renamed_opens_only_that_organization() {
     let (mailing, id) = Box::pin(with_two_organizations()).await;
     let (world, key, mut earlier) = (&mailing.world, SoftPasskey::new(1), mailing.world.visitor());
