@@ -282,7 +282,7 @@ document! {
             RecentLogin claim_sources / "claimSources": BTreeMap<String, BTreeMap<String, ClaimSource>>
                 = BTreeMap::new(), since APPLICATIONS_FORMAT;
             /// The role with which the client's own tokens administer its tenant. This makes the client a service
-            /// account. The client needs the grant `client_credentials`.
+            /// account. The client needs the grant `client_credentials`. Only users can have `sys:tenant-impersonator`.
             RecentLogin admin_role / "adminRole": Option<TenantRole> = None, since APPLICATIONS_FORMAT;
             /// The roles whose users need MFA at this application. The tenant's `logins.twoFactorRoles` apply as well.
             RecentLogin two_factor_roles / "twoFactorRoles": Vec<String>
