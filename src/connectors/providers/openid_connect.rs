@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use hellojohn_crypto::jwt::{ExpectedIdToken, ExternalTokenError, IssuerKeys, verify_external_id_token};
 use hellojohn_crypto::secret::SecretString;
+use hellojohn_domain::login::first_factor::AMR_IMPERSONATION;
 use serde_json::{Map, Value};
 use tokio::time::timeout;
 
@@ -64,6 +65,12 @@ impl ProviderClient {
         response: &ProviderResponse<'_>,
     ) -> ProviderResult<ProviderIdentity> {
         let verified = self.verified_claims(provider, response).await?;
+        // A session here would be the user's own, and would outlast the impersonation.
+        let amr = verified.claims.get("amr").and_then(Value::as_array);
+        if amr.into_iter().flatten().any(|name| name == AMR_IMPERSONATION) {
+            let why = "it is of an impersonation at the provider, which opens nothing here";
+            return Err(ProviderError::invalid_answer("ID token", why));
+        }
         if groups_claim(provider).is_some_and(|name| is_held_elsewhere(&verified.claims, name)) {
             let why =
                 "the user has too many groups for it; let the provider send only those of this application";

@@ -75,6 +75,17 @@ async fn the_place_of_the_secret_is_found_and_a_missing_nonce_needs_a_setting() 
 }
 
 #[tokio::test]
+async fn an_impersonation_at_another_hellojohn_is_no_login() {
+    let (world, provider) = World::with_provider().await;
+    provider.set(|manner| manner.claims = json!({"amr": ["urn:hellojohn:impersonation", "mfa"]}));
+    assert_eq!(world.visitor().through(&provider, START).await.problem(), "provider_failed");
+    assert_eq!((world.seats().await, world.people().await), (0, 0));
+    provider.set(|manner| manner.claims = json!({"amr": ["pwd", "mfa"]}));
+    assert_eq!(world.visitor().through(&provider, START).await.answer.status, 200);
+    world.end().await;
+}
+
+#[tokio::test]
 async fn an_issuer_that_refuses_max_age_is_asked_once_more_and_its_words_are_logged() {
     let (world, provider) = World::with_provider().await;
     let (log, _guard) = capture();
