@@ -7,6 +7,7 @@ use hellojohn_control::View;
 use hellojohn_control::documents::{Tenant, TenantRole};
 use hellojohn_control::format::IMPERSONATION_FORMAT;
 use hellojohn_domain::accounts::user::{User, UserId};
+use hellojohn_domain::login::first_factor::FirstFactor;
 use hellojohn_domain::login::provider_mfa::counts_as_mfa;
 use hellojohn_domain::roles::held_roles::HeldRoles;
 use hellojohn_domain::roles::role::Role;
@@ -17,7 +18,9 @@ use hellojohn_store::UnitOfWork;
 use serde::Serialize;
 
 use super::login_age::is_idle;
-use super::{AccessPoint, AccessPolicy, AccessRefusal, AccessRequest, AccountFacts, Grant};
+use super::{
+    AccessPoint, AccessPolicy, AccessRefusal, AccessRequest, AccountFacts, Grant, api_allows, client_allows,
+};
 use crate::{AdminRights, Code, Error, Result};
 
 /// The user behind an impersonation, as the claim `act` names them (RFC 8693 §4.1).
@@ -106,6 +109,25 @@ impl AccessPolicy {
         }
         let email = (!account.email.is_placeholder()).then(|| account.email.as_str().to_owned());
         Ok(request.grant.clone().impersonated_by(Impersonator { id: account.id, email }).ending_by(end))
+    }
+
+    /// An impersonation has the roles of all providers, and the user those of one login. So some login of the user must get in too.
+    pub(super) fn check_open_to_user(
+        &self,
+        request: &AccessRequest<'_>,
+        roles: &HeldRoles,
+    ) -> std::result::Result<(), AccessRefusal> {
+        let (entry, tenant) = (request.entry, &*request.entry.tenant);
+        let providers =
+            tenant.settings.social_providers.keys().filter_map(|name| FirstFactor::provider(name));
+        let accepted = providers.filter(|first| self.allows_method(entry, request.client, first));
+        // All other methods have the same roles as a password.
+        let is_open = std::iter::once(FirstFactor::Password).chain(accepted).any(|first| {
+            let held = roles.of_session(tenant, &first.amr(&[]));
+            request.client.into_iter().chain(request.actors()).all(|client| client_allows(client, &held))
+                && tenant.settings.apis_among(request.grant.audience()).all(|(_, api)| api_allows(api, &held))
+        });
+        if is_open { Ok(()) } else { Err(AccessRefusal::NotAllowed) }
     }
 }
 

@@ -225,6 +225,9 @@ impl AccessPolicy {
                 check_allowed(&entry.tenant, actor, user, &facts.roles, request.grant.amr())?;
             }
             check_apis(&request, &facts.roles)?;
+            if first == FirstFactor::Impersonation {
+                self.check_open_to_user(&request, &facts.roles)?;
+            }
         }
         // An exchange starts a grant of the latest actor, and none of the session's client.
         let recipient = request.actors().next().or(client);

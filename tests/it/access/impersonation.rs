@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use hellojohn_control::documents::SourceKind;
 use hellojohn_domain::runtime::clock::Clock as _;
 use serde_json::{Value, json};
 
@@ -11,7 +12,7 @@ use crate::roles::tenant_roles::{ADMIN, AUDITOR, IMPERSONATOR, SUPPORT};
 use crate::world::answer::payload;
 use crate::world::mailing::Mailing;
 use crate::world::page_browser::{PageBrowser, VisitedPage};
-use crate::world::{TestAnswer, TokenPair, World, text_of};
+use crate::world::{TestAnswer, TokenPair, World, slug, text_of};
 
 pub(crate) const SAM: &str = "sam@support.example";
 pub(crate) const COOKIE: &str = "__Host-hj_impersonation";
@@ -306,6 +307,29 @@ async fn it_opens_one_application_in_the_browser_that_has_started_it() {
     sam.start(&bob, "app").await;
     assert!(!world.accepts(&first).await, "a browser has one impersonation at a time");
     assert_eq!(payload(&sam.access_token().await)["sub"], bob);
+    mailing.end().await;
+}
+
+#[tokio::test]
+async fn the_role_of_a_provider_opens_only_an_application_that_accepts_the_provider() {
+    let (mailing, support, ada) = Box::pin(set_up()).await;
+    let world = &mailing.world;
+    let provider = json!({"kind": "oidc", "issuer": "https://sso.example", "clientId": "id", "clientSecret": GATEWAY,
+        "groupRoles": {"fin": "finance"}});
+    world.put_tenant("acme", json!({"settings": {"socialProviders": {"sso": provider}}})).await;
+    assert_eq!(world.change_role(&world.root(), &ada, json!({"add": ["finance"]})).await.status, 200);
+    let map = "INSERT INTO mapped_roles (tenant, user_id, source, role) \
+        SELECT tenant, user_id, 'provider:' || $1, role FROM user_roles WHERE role = 'finance'";
+    let id = world.plane.view().tenant(&slug("acme")).unwrap().tenant.source_id(SourceKind::Provider, "sso");
+    sqlx::query(map).bind(id).execute(&mut world.db.connection().await).await.unwrap();
+    let sam = support.log_in(world).await;
+    for (providers, is_open) in [(json!(["password"]), false), (json!(["password", "sso"]), true)] {
+        world
+            .put_client("acme", "app", json!({"access": {"allow": ["finance"]}, "providers": providers}))
+            .await;
+        let started = sam.try_start(&ada, json!({"client_id": "app", "reason": "Ticket"})).await;
+        assert_eq!(started.status == 201, is_open, "{}", started.text());
+    }
     mailing.end().await;
 }
 
