@@ -86,6 +86,11 @@ impl AccessClaims {
         chain.map(|act| act.get("sub").and_then(Value::as_str).unwrap_or_default())
     }
 
+    /// The id of the user behind the token of an impersonation.
+    pub fn impersonator_id(&self) -> Option<&str> {
+        self.rights.get(ACT_CLAIM).filter(|_| is_impersonation(&self.amr))?.get("sub")?.as_str()
+    }
+
     /// Names the client that has exchanged `subject` for this token, before the actors of `subject`.
     pub fn name_actor(&mut self, client_id: &str, subject: &Self) {
         let mut act = Map::from_iter([("sub".to_owned(), Value::from(client_id))]);

@@ -334,6 +334,22 @@ async fn the_role_of_a_provider_opens_only_an_application_that_accepts_the_provi
 }
 
 #[tokio::test]
+async fn a_code_that_is_refused_after_an_opt_out_is_not_recorded_as_the_users_own() {
+    let (mailing, support, ada) = Box::pin(set_up()).await;
+    let world = &mailing.world;
+    let mut sam = support.log_in(world).await;
+    sam.start(&ada, "app").await;
+    let code = code_at(&mut sam.browser, "app", &[]).await.unwrap();
+    world.put_client("acme", "app", json!({"impersonation": false})).await;
+    assert_eq!(world.redeem(&code, &[]).await.status, 400);
+    let refusals = "SELECT action, right(actor, 36) FROM audit_events WHERE outcome <> 'ok'";
+    let rows: Vec<(String, String)> =
+        sqlx::query_as(refusals).fetch_all(&mut world.db.connection().await).await.unwrap();
+    assert_eq!(rows, [("impersonation.use".to_owned(), support.id.clone())]);
+    mailing.end().await;
+}
+
+#[tokio::test]
 async fn it_gives_an_application_no_scope_that_the_user_has_not_consented_to() {
     let (mailing, support, ada) = Box::pin(set_up()).await;
     let world = &mailing.world;

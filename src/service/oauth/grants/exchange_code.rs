@@ -12,6 +12,7 @@ use hellojohn_control::documents::{Client, GrantType, RedirectKind};
 use hellojohn_crypto::opaque_token::{OpaqueToken, TokenKind};
 use hellojohn_crypto::pkce::CodeChallenge;
 use hellojohn_domain::accounts::user::{User, UserId};
+use hellojohn_domain::login::first_factor::is_impersonation;
 use hellojohn_domain::oauth::authorization_code::{AuthorizationCode, AuthorizingSession, Redemption};
 use hellojohn_domain::sessions::refresh_token::{FamilyGrant, FamilyId, RevocationReason, TokenHash};
 use hellojohn_store::UnitOfWork;
@@ -165,8 +166,11 @@ impl OAuthService {
         let LockedCode { code, user, .. } = &*locked;
         let now = self.0.clock.now();
         check_redeemer(tenant_client, code, redemption, &requester.dpop, now)?;
+        // A used code comes without its session, and a client can opt out before it redeems a code.
+        let may_be_impersonated = client.impersonation
+            || locked.session.as_ref().is_some_and(|session| is_impersonation(&session.authentication.amr));
         let impersonation = match code.authorizer {
-            AuthorizingSession::Browser(session) if client.impersonation => {
+            AuthorizingSession::Browser(session) if may_be_impersonated => {
                 work.impersonations().find(session).await?
             }
             AuthorizingSession::Browser(_) | AuthorizingSession::Family(_) => None,

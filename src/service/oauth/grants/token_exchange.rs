@@ -101,7 +101,11 @@ impl OAuthService {
         let (action, name) = (AccountAction::ExchangeToken, Some(client.client_id.as_str()));
         let event = match &holder {
             ExchangeSubject::User(user) => {
-                AccountEvent::on_own_account(requester, action, (tenant, user.id), name)
+                let own = AccountEvent::on_own_account(requester, action, (tenant, user.id), name);
+                match subject.impersonator_id() {
+                    Some(id) => AccountEvent { actor: id.parse().ok(), ..own },
+                    None => own,
+                }
             }
             ExchangeSubject::OrganizationKey(id) => {
                 let (outcome, target) = (AuditOutcome::Ok, Some(id.0));

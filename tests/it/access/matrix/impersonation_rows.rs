@@ -84,6 +84,11 @@ async fn no_api_exchanges_the_token_of_an_impersonation() {
     for (token, status) in [(own, 200), (impersonated, 400)] {
         assert_eq!(matrix.relay.exchange(world, &token, CALLED, &[]).await.status, status);
     }
+    let refusals =
+        "SELECT right(actor, 36) FROM audit_events WHERE action = 'token.exchange' AND outcome <> 'ok'";
+    let actors: Vec<String> =
+        sqlx::query_scalar(refusals).fetch_all(&mut world.db.connection().await).await.unwrap();
+    assert_eq!(actors, [support.id.as_str()]);
     matrix.mailing.end().await;
 }
 
