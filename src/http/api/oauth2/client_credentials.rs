@@ -96,6 +96,10 @@ fn basic(headers: &HeaderMap) -> Result<Option<(String, SecretString)>> {
 /// Decodes one value of `application/x-www-form-urlencoded` (RFC 6749 appendix B). Refuses a percent sign without
 /// two hex digits, because servers read it differently.
 fn unescaped(bytes: &[u8]) -> Option<String> {
+    // Most ids and all generated secrets need no decoding.
+    if !bytes.contains(&b'%') && !bytes.contains(&b'+') {
+        return std::str::from_utf8(bytes).ok().map(str::to_owned);
+    }
     let spaced: Zeroizing<Vec<u8>> =
         Zeroizing::new(bytes.iter().map(|byte| if *byte == b'+' { b' ' } else { *byte }).collect());
     let mut rest = spaced.as_slice();

@@ -4,7 +4,7 @@
 
 use std::time::Duration;
 
-use axum::http::{HeaderMap, HeaderValue};
+use axum::http::{HeaderMap, HeaderValue, header};
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use hellojohn_crypto::secret::SecretString;
@@ -23,6 +23,8 @@ const LENGTH: usize = 43;
 
 /// The name that this browser has, or gets with its login on a page.
 pub(crate) fn read_browser_name(headers: &HeaderMap, is_https: bool) -> Option<SecretString> {
+    // Every request comes by here, and programs send no cookies.
+    headers.get(header::COOKIE)?;
     // Another host of the domain can set the cookies without the prefix. A proxy may hide that the request came by https.
     let prefixes: &[&str] = if is_https { &["__Host-"] } else { &["__Host-", ""] };
     prefixes.iter().find_map(|prefix| {
