@@ -193,7 +193,9 @@ async fn requests_share_the_connections_that_the_server_allows() {
     let role = "CREATE ROLE few LOGIN CONNECTION LIMIT 3; GRANT ALL ON ALL TABLES IN SCHEMA public TO few";
     sqlx::raw_sql(role).execute(&mut admin).await.unwrap();
     let dsn = db.dsn().replacen("postgres://postgres@", "postgres://few@", 1);
-    let pools = Pools::new(settings(), Some(&Dsn::parse(&dsn).unwrap()));
+    // The last request waits for all others, which takes over half a second on a busy machine.
+    let patient = PoolSettings { acquire_timeout: Duration::from_secs(20), ..settings() };
+    let pools = Pools::new(patient, Some(&Dsn::parse(&dsn).unwrap()));
     let database = pools.global().unwrap();
     let asked = (0..200).map(|_| {
         let database = database.clone();
