@@ -20,7 +20,7 @@ make_deb() {
 
   install -Dt "$root/DEBIAN" "$from"/{postinst,prerm,postrm}
   touch "$root/../control"
-  libraries=$(cd "$work/source" && dpkg-shlibdeps -O "$root/usr/bin/hellojohn" | sed -n 's/^shlibs:Depends=//p')
+  libraries=$(cd "$work/source" && dpkg-shlibdeps -l"$system_libraries" -O "$root/usr/bin/hellojohn" | sed -n 's/^shlibs:Depends=//p')
   control=$(<"$from/control")
   control=${control/@VERSION@/"$version"}
   control=${control/@ARCHITECTURE@/"$architecture"}

@@ -29,7 +29,7 @@ fill_base() {
     found=$(find "$debian" -name "${library##*/}" -path '*-linux-gnu*' -print -quit)
     [[ -n $found ]] || die "the binary needs $library; add its package to fill_base in ${BASH_SOURCE[0]}"
     install -D "$found" "$root$library"
-  done < <(env -u LD_LIBRARY_PATH -u LD_PRELOAD ldd "$work/hellojohn" | grep -o '/[^ ]*')
+  done < <(env -u LD_PRELOAD LD_LIBRARY_PATH="$system_libraries" ldd "$work/hellojohn" | grep -o '/[^ ]*')
   # awk ends the last line of each file.
   LC_ALL=C awk 1 "$debian"/usr/share/ca-certificates/mozilla/*.crt |
     install -Dm644 /dev/stdin "$root/etc/ssl/certs/ca-certificates.crt"
