@@ -13,10 +13,12 @@ export ANSIBLE_CONFIG=$work/ansible.cfg
 printf '%s\n' '[defaults]' 'internal_poll_interval = 0.02' >"$ANSIBLE_CONFIG"
 # Each run of Ansible would compile its modules again.
 unset PYTHONDONTWRITEBYTECODE
+# Found now, because each environment puts its own Python first.
+current_python=$(type -P python3 || echo python3)
 
 # use_ansible_core VERSION: puts it first on the PATH, or is false.
 use_ansible_core() {
-  local venv python=python3
+  local venv python=$current_python
   # It does not run with a current Python.
   if [[ $1 == "$OLDEST_ANSIBLE" ]]; then python=/usr/bin/python3; fi
   venv=$(cargo_target_dir)/tools/ansible-$1
