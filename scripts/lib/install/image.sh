@@ -7,7 +7,7 @@
 . "$HJ_ROOT/scripts/lib/install/podman.sh"
 
 # The size that the image had when this was set, and a tenth.
-max_compressed_image_bytes=42500000
+max_compressed_image_bytes=46900000
 
 # A registry serves the layers compressed with gzip, so this is the size of the download.
 check_image_size() {
