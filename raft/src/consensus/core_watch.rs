@@ -9,16 +9,19 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
 use tokio::sync::watch;
-use tokio::time::{MissedTickBehavior, interval};
+use tokio::time::{sleep, timeout};
 use tokio_util::sync::CancellationToken;
 
 use crate::types::Metrics;
 
-/// How often to check. The core publishes several times for each write; waking each time would cost more than
+/// The pause between two checks. The core publishes several times for each write; waking each time would cost more than
 /// the value is worth.
-const CHECK_INTERVAL: Duration = Duration::from_millis(10);
+const PAUSE: Duration = Duration::from_millis(10);
 
-/// A check that is this late does not show when the core made progress.
+/// How long a check waits for a change. An idle core publishes about this often, and its thread is awake then anyway.
+const LONGEST_WAIT: Duration = Duration::from_millis(50);
+
+/// A check that ends this long after its pause does not show when the core made progress.
 const LATE: Duration = Duration::from_millis(100);
 
 /// See the module.
@@ -52,22 +55,49 @@ pub(crate) async fn follow_metrics(
     core_watch: Arc<CoreWatch>,
     stop: CancellationToken,
 ) {
-    let mut ticks = interval(CHECK_INTERVAL);
-    ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
-    loop {
-        tokio::select! {
-            () = stop.cancelled() => return,
-            due = ticks.tick() => match metrics.has_changed() {
-                Ok(true) => {
-                    metrics.mark_unchanged();
-                    // If the process was stopped, the change may be from before that.
-                    if due.elapsed() < LATE {
-                        core_watch.record_progress();
-                    }
-                }
-                Ok(false) => {}
-                Err(_) => return,
-            },
+    let follow = async {
+        loop {
+            let began = Instant::now();
+            sleep(PAUSE).await;
+            match timeout(LONGEST_WAIT, metrics.changed()).await {
+                Ok(Err(_)) => return,
+                // If the process was stopped, the change may be from before that.
+                Ok(Ok(())) if began.elapsed() < PAUSE + LATE => core_watch.record_progress(),
+                Ok(Ok(())) | Err(_) => {}
+            }
         }
+    };
+    stop.run_until_cancelled(follow).await;
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test]
+    async fn a_change_is_progress_unless_the_process_was_stopped_after_it() {
+        let (core, metrics) = watch::channel(Metrics::new_initial(1));
+        let core_watch = Arc::new(CoreWatch::new());
+        let has_progress = || core_watch.last.load(Ordering::Relaxed) > 0;
+        let follower =
+            tokio::spawn(follow_metrics(metrics, Arc::clone(&core_watch), CancellationToken::new()));
+        tokio::task::yield_now().await;
+
+        core.send_modify(|_| {});
+        #[expect(clippy::disallowed_methods, reason = "it stops the only thread, as SIGSTOP would")]
+        std::thread::sleep(PAUSE + LATE);
+        drop(core);
+        follower.await.unwrap();
+        assert!(!has_progress());
+
+        let (core, metrics) = watch::channel(Metrics::new_initial(1));
+        tokio::spawn(follow_metrics(metrics, Arc::clone(&core_watch), CancellationToken::new()));
+        let publish = async {
+            while !has_progress() {
+                core.send_modify(|_| {});
+                sleep(PAUSE).await;
+            }
+        };
+        timeout(Duration::from_secs(30), publish).await.unwrap();
     }
 }
