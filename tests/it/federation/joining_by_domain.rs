@@ -38,7 +38,9 @@ async fn a_colleague_joins_with_a_fresh_proof_of_the_mailbox_and_not_again_after
     offer.shows(200, "Your colleagues at example.com");
     let (join, csrf_token) = (offer.leads_to("join?tenant_id=acme"), offer.token());
     let form = [accept[0], accept[1], ("csrf_token", &csrf_token)];
-    assert_eq!(bob.post(&join, &[], &form).await.answer.status, 403, "a password proves no mailbox");
+    let refused = bob.post(&join, &[], &form).await;
+    refused.shows(403, "Verify your email address first");
+    assert!(!refused.text().contains("only one of your organizations"), "the login is not confined");
     let (page, code) = bob.submit_for_code(&customer.mailing, &offer, &[("do", "send"), accept[1]]).await;
     bob.submit(&page, &[("do", "confirm"), ("code", &code), accept[1]]).await;
     assert_eq!(world.stored_member_roles().await, ["member", "owner"]);

@@ -145,6 +145,7 @@ fn form_error(error: &Error) -> Option<FormError> {
         Code::Forbidden | Code::InvitationNotFound | Code::InvalidMailToken => {
             Some((StatusCode::FORBIDDEN, "own_org_changed"))
         }
+        Code::MailboxProofRequired => Some((StatusCode::FORBIDDEN, "own_org_prove_first")),
         Code::InvalidParameter | Code::UnmetAuthenticationRequirements => None,
         _ => account_error(error),
     }
