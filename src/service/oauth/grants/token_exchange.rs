@@ -116,7 +116,11 @@ impl OAuthService {
             Ok(allowed) => allowed,
             Err(refusal) => {
                 stores.record_access_refusal(&event, refusal).await;
-                return Err(Error::new(Code::InvalidTarget).detail(refusal.explanation()));
+                let why = match subject.impersonator_id() {
+                    Some(_) => "the token of an impersonation cannot be exchanged",
+                    None => refusal.explanation(),
+                };
+                return Err(Error::new(Code::InvalidTarget).detail(why));
             }
         };
         let rights = RightsClaims::of(entry, client, allowed.scope());

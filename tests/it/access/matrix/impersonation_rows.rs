@@ -81,9 +81,10 @@ async fn no_api_exchanges_the_token_of_an_impersonation() {
     sam.start(&user, "web").await;
     let impersonated = text_of(&sam.tokens_at("web", &[("resource", RESOURCE)]).await, "access_token");
     assert!(payload(&impersonated)["sub"] == user && is_active(world, &impersonated).await);
-    for (token, status) in [(own, 200), (impersonated, 400)] {
-        assert_eq!(matrix.relay.exchange(world, &token, CALLED, &[]).await.status, status);
-    }
+    assert_eq!(matrix.relay.exchange(world, &own, CALLED, &[]).await.status, 200);
+    let refused = matrix.relay.exchange(world, &impersonated, CALLED, &[]).await;
+    assert_eq!(refused.status, 400);
+    assert!(refused.text().contains("the token of an impersonation cannot be exchanged"));
     let refusals =
         "SELECT right(actor, 36) FROM audit_events WHERE action = 'token.exchange' AND outcome <> 'ok'";
     let actors: Vec<String> =
