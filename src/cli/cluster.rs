@@ -179,8 +179,9 @@ async fn ask(api: &ApiClient, name: Option<String>) -> NodeReadiness {
 /// The shipped load balancers deny `/readyz`, with a page of their own.
 fn readiness_error(error: CallError) -> CommandError {
     match error {
-        CallError::Strange(what) => CommandError::failed(format!("the answer is not hellojohn's: {what}"))
-            .because("no node responded; a load balancer keeps /readyz private, so give a node's own address in --url"),
+        CallError::Strange(_) => CommandError { remedy: None, ..error.into() }.because(
+            "no node responded; a load balancer keeps /readyz private, so give a node's own address in --url",
+        ),
         other => other.into(),
     }
 }
