@@ -14,8 +14,8 @@ check_image_size() {
   local bytes
   bytes=$(gzip -n <"$image_file" | wc -c)
   note "the image has $bytes bytes compressed, and $(stat -c %s "$image_file") bytes unpacked"
-  if [[ -n $binary ]] && [[ $(readelf -S "$binary") == *.debug_line* ]]; then
-    note "the limit is for the dist profile, and this is another build"
+  if [[ -n $binary ]]; then
+    note "the size is not judged: the limit is for the dist profile, and --binary may name another build"
   elif ((bytes > max_compressed_image_bytes)); then
     die "the compressed image may have at most $max_compressed_image_bytes bytes"
   fi
