@@ -155,10 +155,7 @@ async fn not_ready(run: &mut DrillRun, curl: &Curl, nodes: &[StandIn]) -> Result
         run.expect(status == 200, &format!("{path} is served while no node is ready, not {status}"));
     }
     set_ready(nodes, true);
-    until("a node that is ready again is used", NOTICED, async || {
-        (reached(curl, first).await? > 0).then_some(())
-    })
-    .await
+    until_all_are_used(curl, nodes, "a node that is ready again is used").await
 }
 
 /// A write that a node refuses goes to another one, before the health checks have noticed.
@@ -214,10 +211,7 @@ async fn silent_node_is_cut(run: &mut DrillRun, curl: &Curl, nodes: &[StandIn]) 
         for node in nodes {
             node.state.is_silent.store(false, Ordering::Relaxed);
         }
-        for node in nodes.chunks(1) {
-            let is_used = async || (reached(curl, node).await? > 0).then_some(());
-            until("a node that was silent is used again", NOTICED, is_used).await?;
-        }
+        until_all_are_used(curl, nodes, "a node that was silent is used again").await?;
     }
     Ok(())
 }
@@ -246,6 +240,13 @@ async fn draining_node_finishes(run: &mut DrillRun, curl: &Curl, nodes: &[StandI
         &format!("the requests of a draining node are answered: {user:?}, {administrator:?}"),
     );
     drained
+}
+
+async fn until_all_are_used(curl: &Curl, nodes: &[StandIn], what: &str) -> Result<(), String> {
+    for node in nodes.chunks(1) {
+        until(what, NOTICED, async || (reached(curl, node).await? > 0).then_some(())).await?;
+    }
+    Ok(())
 }
 
 async fn until_held(nodes: &[StandIn], count: u64) -> Result<(), String> {
