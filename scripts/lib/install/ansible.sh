@@ -7,6 +7,8 @@
 . "$HJ_ROOT/scripts/lib/install/provider.sh"
 # shellcheck source=scripts/lib/install/ansible_operator.sh
 . "$HJ_ROOT/scripts/lib/install/ansible_operator.sh"
+# shellcheck source=scripts/lib/package/deb.sh
+. "$HJ_ROOT/scripts/lib/package/deb.sh"
 # shellcheck source=scripts/lib/release.sh
 . "$HJ_ROOT/scripts/lib/release.sh"
 
@@ -16,8 +18,8 @@ package_previous_release() {
   [[ -n $program ]] || program=$(released_build "$PREVIOUS_RELEASE" dev) || die "this clone lacks $PREVIOUS_RELEASE; run 'git fetch --unshallow'"
   git clone --quiet --shared --no-checkout "$HJ_ROOT" "$work/previous"
   git -C "$work/previous" checkout --quiet "$PREVIOUS_RELEASE"
-  # The scripts of 0.4 fail if this path leads to the libgcc of a second GCC.
-  quietly env -u LD_LIBRARY_PATH "$work/previous/scripts/package" --binary "$program" --out "$work/previous-package" deb
+  # The scripts of 0.4 take the first libgcc that they find.
+  LD_LIBRARY_PATH=$(find_system_libraries) quietly "$work/previous/scripts/package" --binary "$program" --out "$work/previous-package" deb
   previous_package=$(echo "$work"/previous-package/*.deb)
 }
 

@@ -1,6 +1,9 @@
 # shellcheck shell=bash disable=SC2154 # the variables are those of scripts/package
 # The Debian package; sourced by scripts/package. Its control files are in deployments/debian.
 
+# A newer GCC beside the distribution's can put its own libgcc first. The packages must name the one that users have.
+find_system_libraries() { dpkg -L "libgcc-s1:$(dpkg --print-architecture)" | sed -n 's|/libgcc_s\.so\.1$||p'; }
+
 make_deb() {
   need_command dpkg-shlibdeps dpkg-dev "it finds the package's dependencies"
   # dpkg-shlibdeps wants the layout of a source package.
