@@ -92,7 +92,9 @@ async fn requests_with_one_key_at_the_same_time_have_one_effect() {
     let body = || json!({"graceSeconds": 60, "prepublishSeconds": 60});
     let asked = (0..8).map(|_| keyed(&node, "POST", "/v1/admin/keys/rotate", "k", body()));
     let answers = futures::future::join_all(asked).await;
-    assert!(answers.iter().all(|answer| answer.status == 200 && answer.json() == answers[0].json()));
+    for answer in &answers {
+        assert_eq!((answer.status, answer.json()), (200, answers[0].json()));
+    }
     assert_eq!(answers.iter().filter(|answer| !replayed(answer)).count(), 1);
     assert_eq!(global_kids(&node).await, 2 * before, "one new key for each algorithm");
 }
