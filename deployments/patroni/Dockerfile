@@ -11,7 +11,7 @@ RUN python3 -m venv /opt/patroni \
   && /opt/patroni/bin/pip install --no-cache-dir -r /opt/patroni/requirements.txt \
   && ln -s /usr/lib/postgresql/*/bin /opt/patroni/postgresql \
   && install -d -m 700 -o postgres -g postgres /etc/patroni /var/lib/patroni /run/postgresql
-COPY watch-disk /opt/patroni/
+COPY guard-lock watch-disk /opt/patroni/
 
 ENV PATH=/opt/patroni/bin:/opt/patroni/postgresql:/usr/bin:/bin PATRONICTL_CONFIG_FILE=/etc/patroni LANG=C.UTF-8
 USER postgres

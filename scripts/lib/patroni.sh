@@ -91,7 +91,7 @@ install_hosts() {
   if have cc; then
     cc -std=gnu23 -shared -fPIC -o "$1/slow_fsync.so" "$HJ_ROOT/scripts/lib/slow_fsync.c" || note "scripts/database hang-disk will not work: it needs a compiler of C23"
   fi
-  cp "$shipped/watch-disk" "$1/"
+  cp "$shipped"/{guard-lock,watch-disk} "$1/"
   if ((EUID == 0)); then chown -R "$(pg_user)" "$HJ_HOME/patroni/"; fi
 }
 
@@ -100,7 +100,7 @@ patroni_configure() {
   local port new=$HJ_HOME/patroni/hosts.new base=$HJ_DATABASE_BASE
   if patroni_exists; then
     # The hosts of version 0.4 lack it.
-    [[ -e $HJ_HOME/patroni/hosts/watch-disk ]] || install_hosts "$HJ_HOME/patroni/hosts"
+    [[ -e $HJ_HOME/patroni/hosts/guard-lock ]] || install_hosts "$HJ_HOME/patroni/hosts"
     return 0
   fi
   for ((port = base; port < base + 5; port++)); do

@@ -23,6 +23,7 @@
     hellojohn_files:
       - { from: "{{ role_path }}/files/scripts/*", to: "{{ hellojohn_scripts }}/", mode: 755 }
       - { from: "{{ role_path }}/files/units/*", to: /etc/systemd/system/ }
+      - { from: "{{ hellojohn_shipped }}/patroni/guard-lock", to: /opt/patroni/, mode: 755 }
       - { from: "{{ hellojohn_shipped }}/patroni/watch-disk", to: /opt/patroni/, mode: 755 }
       - { from: "{{ hellojohn_shipped }}/patroni/*.service", to: /etc/systemd/system/ }
       - { from: "{{ hellojohn_shipped }}/patroni/*.timer", to: /etc/systemd/system/ }
