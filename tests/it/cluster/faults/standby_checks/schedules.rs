@@ -99,8 +99,9 @@ async fn a_restarted_standby_counts_only_after_it_has_replayed_its_own_wal() {
     cluster.servers.sql(PRIMARY, "CHECKPOINT").await;
     cluster.replicate().await;
     cluster.servers.sql(A, "CHECKPOINT").await;
-    cluster.servers.set(A, "recovery_min_apply_delay", "1h").await;
+    // The pause comes first: a standby that is delaying a commit does not pause until the delay is over.
     cluster.servers.pause_replay(A).await;
+    cluster.servers.set(A, "recovery_min_apply_delay", "1h").await;
     cluster.servers.cut_off(B).await;
     cluster.revoke(&revoked).await;
     cluster.servers.kill(PRIMARY);
